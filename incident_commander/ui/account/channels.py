@@ -29,8 +29,7 @@ def personal_channels() -> rx.Component:
             ChannelsState.person != "",
             rx.el.p("You are paged as ", rx.el.strong(ChannelsState.person), " on every channel that you add here."),
             rx.el.p(
-                "Your account is not linked to a person on call, so these channels get no pages. "
-                "Ask an admin to link it.",
+                "These channels get no pages yet. Ask an admin to link your account on the On call page.",
                 class_name="caution",
             ),
         ),
@@ -61,7 +60,7 @@ def personal_channels() -> rx.Component:
             ChannelsState.remove,
             rx.el.input(type="hidden", name="id"),
             hidden("confirmed", "yes"),
-            rx.el.p("Pages will then reach you only on the channels that an admin has entered for you, if any."),
+            rx.el.p("You may no longer be paged. Only channels that an admin added for you will remain."),
         ),
         name="personal-channels",
     )
@@ -94,7 +93,7 @@ def channel_templates() -> rx.Component:
             "Remove template",
             ChannelsState.remove_template,
             field("Template name", "name", read_only=True),
-            rx.el.p("Everybody's number or address on this template is removed too.", class_name="muted"),
+            rx.el.p("This also removes all numbers and addresses that use this template.", class_name="muted"),
             rx.el.label(
                 rx.el.input(type="checkbox", name="confirmed"),
                 rx.el.span("Remove it even if it is somebody's last channel"),

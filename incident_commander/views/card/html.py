@@ -55,7 +55,7 @@ def approval_page(summary: Summary, asked: ApprovalRow, approver: str, incident_
         '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
         + _buttons(
             f'<button id="approve" class="primary" {attributes}>Approve as {escape(approver)}</button>',
-            _choice(Choice("Deny or change it", incident_url), is_primary=False),
+            _choice(Choice("Deny or change the fix", incident_url), is_primary=False),
         )
     )
     return _page(summary.title, content, summary.severity)
