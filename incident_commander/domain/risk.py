@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import Literal, Protocol, runtime_checkable
 
-from .base import IncidentId, Probability, ServiceName, UtcDatetime, Value
-from .findings import Cure, Defect
+from .base import IncidentId, ServiceName, UtcDatetime, Value
+from .findings import Cure, Defect, Probability
 from .telemetry import Gap, MetricSeries, Window
 
 RiskKind = Literal["disk", "inodes", "memory", "descriptors", "connections", "expiry", "credits", "quota", "other"]
