@@ -10,6 +10,7 @@ from statistics import fmean
 
 from ..domain.impact import DEFAULT_SOURCE
 from ..domain.provenance import Figure, Provenance
+from ..domain.risk import RiskScore
 from ..domain.texts.wording import counted
 from ..domain.times import MEANINGS, TO_ACKNOWLEDGE, TO_DETECT, TO_RESOLVE, seconds_between
 from .facts import Amounts, Bounds, Facts
@@ -32,6 +33,28 @@ def figures(incidents: Sequence[Facts], *, practice: bool, amounts: Amounts = "m
         del found["mtbf"], found["mttr_all"]  # each run is a world of its own, and ends when a person is called
         return found | _practice_money(genuine)
     return found | _real_money(genuine, amounts)
+
+
+def risk_figures(score: RiskScore) -> dict[str, Figure]:
+    """Return the figures of the forecasts that were scored. There are none until one is prevented or left alone."""
+    if not (score.prevented or score.unattended):
+        return {}
+    provenance = Provenance(kind="live", source="local", reason="computed from the scored forecasts of risks")
+    checked = (
+        f"When nobody acted, {score.came_true:,} of {counted(score.unattended, 'warning')} came true."
+        if score.unattended
+        else "No warning has been left without action yet."
+    )
+    estimate = f"This is an estimate: an outage was forecast, a fix followed, and the outage did not happen. {checked}"
+    share = score.came_true / score.unattended if score.unattended else None
+    return {
+        "prevented": Figure(
+            name="prevented (estimated)", value=score.prevented, unit="count", provenance=provenance, detail=estimate
+        ),
+        "came_true": Figure(
+            name="warnings that came true", value=share, unit="ratio", provenance=provenance, detail=checked
+        ),
+    }
 
 
 def total(amounts: Iterable[Bounds | None]) -> Bounds | None:
@@ -131,7 +154,9 @@ def _counts(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, Fig
             "count",
             f"Predicted problems that were avoided: {averted:,} of {sum(scored):,}."
             if scored
-            else "This figure is available only for practice incidents.",
+            else "This figure is available only for practice incidents."
+            if provenance is SIMULATED
+            else "No forecast of a risk has been scored yet.",
         ),
         "noise_reduction": figure(
             "alert noise reduction",

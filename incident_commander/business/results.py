@@ -16,8 +16,9 @@ from ..domain.impact import Costs, Range
 from ..domain.provenance import Figure, Provenance
 from ..store import Database
 from ..store.milestones import Milestone
+from ..store.risks import score
 from .facts import Amounts, Bounds, Facts, History
-from .figures import figures, money, total
+from .figures import figures, money, risk_figures, total
 from .periods import Period
 from .trends import Step, steps_of
 
@@ -130,7 +131,7 @@ class LedgerResults:
         """Return the results of a period, based on the current content of the ledger."""
         async with self._lock:
             await self._catch_up()
-            return self._results(period, within, amounts)
+            return await self._with_risks(self._results(period, within, amounts), within)
 
     async def trend(
         self, period: Period, now: datetime, *, within: Within = None, amounts: Amounts = "measured"
@@ -148,7 +149,16 @@ class LedgerResults:
                     live=steps_of([each for each in inside if not each.practice], period, now, amounts, practice=False),
                     practice=steps_of([each for each in inside if each.practice], period, now, amounts, practice=True),
                 )
-            return self._trends[key]
+            trend = self._trends[key]
+        before = await self._with_risks(trend.before, within) if trend.before else None
+        return trend.model_copy(update={"results": await self._with_risks(trend.results, within), "before": before})
+
+    async def _with_risks(self, results: Results, within: Within) -> Results:
+        """Add the figures of scored forecasts. They are not in the ledger, so they are not cached with the rest."""
+        async with self._database.read() as unit:
+            found = risk_figures(await score(unit.values, results.period.start, results.period.end, within))
+        live = results.live.model_copy(update={"figures": results.live.figures | found})
+        return results.model_copy(update={"live": live}) if found else results
 
     def _results(self, period: Period, within: Within, amounts: Amounts) -> Results:
         key = period, within, amounts

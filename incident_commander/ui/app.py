@@ -70,6 +70,7 @@ def app_of(
             "/model.css",
             "/ask.css",
             "/charts.css",
+            "/risks.css",
             "/results.css",
             "/demo.css",
             "/practice.css",

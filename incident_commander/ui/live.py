@@ -27,7 +27,7 @@ log = logging.getLogger(__name__)
 
 BY_ROW = frozenset((
     "incidents", "groups", "timeline", "alerts", "hypotheses", "plots", "updates", "trust",
-    "cards", "key_figures", "tiles", "rules", "model_traces",
+    "cards", "key_figures", "tiles", "rules", "model_traces", "risks", "folded_risks",
 ))  # fmt: skip
 """The names of the long lists that are sent one row at a time.
 

@@ -44,6 +44,7 @@ from .pages.demo import DemoView
 from .pages.inaction import Obstacle
 from .pages.incident_list import GroupRow, IncidentRow, ListView, SectionRow
 from .pages.now import AnswersView
+from .pages.risks import RiskList, RiskRow
 from .pages.topology import TopologyView
 from .real_actions import RealActions
 from .reports.figure import Figure
@@ -159,6 +160,9 @@ class OpsView(Value):
     groups: tuple[GroupRow, ...] = ()
     sections: tuple[SectionRow, ...] = ()
     incidents: tuple[IncidentRow, ...] = ()
+    risk_list: RiskList = RiskList()
+    risks: tuple[RiskRow, ...] = ()
+    folded_risks: tuple[RiskRow, ...] = ()
 
     band: StatusBand = StatusBand()
     outage: OutageView = OutageView()

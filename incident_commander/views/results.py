@@ -1,6 +1,7 @@
 """Builds the rows for a reporting period: its figures with their trends, its error budgets and the period selector."""
 
 import re
+from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Literal
 
@@ -16,7 +17,7 @@ MEASURING = "Being measured"
 ARCHIVED = "Archived incidents are not included."
 BUDGETS_COUNT = "Error budgets are measured in minutes of total outage. Open incidents are not included."
 _BETTER_IF_HIGHER = frozenset(("mtbf", "efficiency", "prevented", "noise_reduction", "cost_avoided"))
-_NEITHER_BETTER = frozenset(("handled", "ai_spend", "infrastructure_spend"))
+_NEITHER_BETTER = frozenset(("handled", "came_true", "ai_spend", "infrastructure_spend"))
 _MEASURED_LATER = frozenset(("recovery", "mttd", "mttr", "mttr_all", "mtbf"))
 LONGEST_MEASUREMENT = timedelta(minutes=2)
 """How long the durations are held back after an incident ends, while its start and its recovery are measured."""
@@ -121,11 +122,16 @@ def trend_rows(trend: Trend, *, practice: bool = False, at: datetime | None = No
     for key, figure in now.figures.items():
         row = TrendRow(**dict(figure_row(figure)), key=key, history=tuple(step.values.get(key) for step in steps))
         # A period without any incident may be one from before the installation.
-        earlier = before.figures[key] if before and before.incidents else None
+        earlier = before.figures.get(key) if before and before.incidents else None
         rows[key] = _compared(row, figure, earlier) if earlier else row
         if measuring and key in _MEASURED_LATER:
             rows[key] = row.updated({"measuring": True, "known": False, "value": None, "text": "", "note": MEASURING})
     return rows
+
+
+def risk_rows(rows: Mapping[str, TrendRow]) -> list[TrendRow]:
+    """Return the prevented outages and the share of warnings that came true, if any forecast has been scored."""
+    return [rows["prevented"], rows["came_true"]] if "came_true" in rows else []
 
 
 def _compared(row: TrendRow, figure: Figure, earlier: Figure) -> TrendRow:

@@ -10,14 +10,15 @@ from ..ops.incident_list import incident_list
 from ..ops.state import LiveState
 from .agents import agent_cards
 from .figures import figures_strip
+from .risks import risks
 from .tiles import tiles
 from .vote import vote
 
 
 def dashboard() -> rx.Component:
-    """Render the incidents, the agents with their vote, the demo, the key figures, and the tiles."""
+    """Render the incidents, the risks, the agents with their vote, the demo, the key figures, and the tiles."""
     return rx.el.div(
-        incident_list(PATHS["list"], _first_choices()),
+        rx.el.div(incident_list(PATHS["list"], _first_choices()), risks(), class_name="dashboard-main"),
         rx.el.div(agent_cards(), vote(), class_name="dashboard-side"),
         rx.el.div(demo_panel(), class_name="dashboard-demo"),
         figures_strip(),

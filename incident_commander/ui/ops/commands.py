@@ -77,7 +77,7 @@ async def carry_out(
                 "Saved the changes.", {name: str(getattr(before, name)) for name in asked.model_dump(exclude_none=True)}
             )
         case "snooze":
-            until = _after(form["lasts"], datetime.now(UTC)) if form["lasts"] else None
+            until = after(form["lasts"], datetime.now(UTC)) if form["lasts"] else None
             await edits.snooze(database, key, by, requests.SnoozeAsked(until=until))
             return Done(f"Snoozed for {form['lasts']}.", {"lasts": ""}) if until else Done("Ended the snooze.")
         case "close" | "resolve":
@@ -201,7 +201,8 @@ async def _regroup(operations: Operations, key: IncidentId, by: str, form: Form)
     return Done(f"Moved the alert to the new incident “{new.title}”.", undo)
 
 
-def _after(duration: str, start: datetime) -> datetime:
+def after(duration: str, start: datetime) -> datetime:
+    """Return the time at which one of the `DURATIONS` ends."""
     if duration not in DURATIONS:
         raise ValueError(f"choose one of {', '.join(DURATIONS)}")
     return start + timedelta(minutes=DURATIONS[duration])
@@ -211,7 +212,7 @@ def _silence(form: Form) -> SilenceAsked:
     start, end = (
         datetime.fromisoformat(form[name]).replace(tzinfo=UTC) if form[name] else None for name in ("from", "until")
     )
-    period = {"starts_at": start, "ends_at": end or _after(form["lasts"], start or datetime.now(UTC))}
+    period = {"starts_at": start, "ends_at": end or after(form["lasts"], start or datetime.now(UTC))}
     return SilenceAsked.model_validate(
         {name: form[name] for name in ("alert", "service", "environment", "matchers", "reason")} | period
     )

@@ -5,17 +5,19 @@ from datetime import datetime
 from textwrap import shorten
 from typing import Literal, Self
 
+from ...analysis.risks import headline
 from ...domain.ballot import AgentName
 from ...domain.base import Value, utc_now
 from ...domain.incident import STAGES, Incident, Stage
 from ...domain.record import IncidentRecord
+from ...domain.risk import Risk
 from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.texts.model_texts import conclusion_text, opinion_text
 from ..model.progress import doing, investigations_at, recent_steps
 from .findings import Finding, finding_of
 
-CardState = Literal["idle", "waiting", "working", "done", "incomplete", "failed", "quarantined"]
+CardState = Literal["idle", "waiting", "working", "done", "incomplete", "failed", "quarantined", "warning"]
 
 OWN_STAGES: dict[AgentName, tuple[Stage, ...]] = {
     "detection": ("detect",),
@@ -108,6 +110,14 @@ def agent_cards(
         cards.append(card.updated({"faulty": True}) if name in faulty else card)
     first = min(cards, key=lambda card: (card.state != "working", card.state == "idle", card.name != "diagnosis"))
     return tuple(card.updated({"shown": card is first}) for card in cards)
+
+
+def with_risk(card: AgentCard, risk: Risk, now: datetime, busy: Collection[str]) -> AgentCard:
+    """Show a risk on the prediction agent's card, unless the agent is busy with one of the incidents in `busy`."""
+    if card.name != "prediction" or card.state in ("working", "waiting", "quarantined") or card.incident.id in busy:
+        return card
+    found = Finding(headline(risk, now), confidence=None if risk.defect else risk.probability, shortfall="Risk found")
+    return _with(card.name, "warning", found).updated({"shown": card.shown, "faulty": card.faulty})
 
 
 def followed(records: Sequence[IncidentRecord], urgent: str) -> Sequence[IncidentRecord]:

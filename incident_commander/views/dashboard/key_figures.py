@@ -6,7 +6,7 @@ from datetime import datetime
 from ...business.periods import period_of
 from ...business.results import LedgerResults
 from ...domain.base import Value
-from ..results import trend_rows
+from ..results import risk_rows, trend_rows
 
 DAYS = 7
 WINDOW = f"{DAYS}d"
@@ -19,7 +19,7 @@ LABELS = {
     "efficiency": ("Fixed automatically", "Without a person's help"),
 }
 """The name and the short definition of each figure, using the keys from business/figures.py."""
-_WITHOUT_DATA = {"recovery": "No outage has recovered yet", "prevented": "Measured only for practice incidents"}
+_WITHOUT_DATA = {"recovery": "No outage has recovered yet", "prevented": "No forecast has been scored yet"}
 """Short texts that replace a figure's own note when the figure has no data."""
 
 
@@ -64,7 +64,11 @@ async def key_figures(
     for key, (label, definition) in LABELS.items():
         row = rows[key]
         figure = KeyFigure(key=key, label=label, note=definition, meaning=row.note, practice=practice and has_data)
-        if row.measuring:
+        if key == "prevented" and (scored := risk_rows(trend_rows(trend))):
+            count, share = scored
+            note = f"Without action, {share.text} came true" if share.known else "Outages forecast and fixed in time"
+            figure = KeyFigure(key=key, label=count.name, value=count.text, note=note, meaning=count.note)
+        elif row.measuring:
             figure = earlier.get(key) or figure.updated({"note": row.note})
         elif has_data and row.known:
             note = f"{row.change} from the prior week" if row.change else definition

@@ -16,7 +16,8 @@ from ..operations import Operations
 from ..operator import fault_rows, quarantine_rows
 from ..ops import OpsView
 from ..pages.address import is_within
-from .cards import agent_cards, followed, is_running
+from ..pages.risks import Risks
+from .cards import agent_cards, followed, is_running, with_risk
 from .health import HealthSummary, health_summary
 from .key_figures import key_figures
 from .situation import Situation
@@ -66,8 +67,9 @@ class Dashboard:
             the real incidents of their services. They see no information about the installation.
     """
 
-    def __init__(self, operations: Operations, within: tuple[str, ...] | None) -> None:
+    def __init__(self, operations: Operations, within: tuple[str, ...] | None, risks: Risks) -> None:
         self._operations = operations
+        self._risks = risks
         self._within = within
         self._lock = asyncio.Lock()
         self._situation = Situation(operations, within)
@@ -107,7 +109,11 @@ class Dashboard:
                 self._totals_rest_until = began + TOTALS_REST_FACTOR * (time.monotonic() - began)
                 self._refresh_at = began + REFRESH_SECONDS if refresh else self._refresh_at
             self._seen = seen
-            return self._work | self._totals | OpsView(band=band, outage=outage, outage_plot=plot)
+            cards, now = self._work.cards, datetime.now(UTC)
+            if risk := await self._risks.most_urgent(self._operations, self._within, now):
+                busy = [key for key, record in self._records.items() if key == urgent or is_running(record)]
+                cards = tuple(with_risk(card, risk, now, busy) for card in cards)
+            return self._work | self._totals | OpsView(cards=cards, band=band, outage=outage, outage_plot=plot)
 
     async def _changes_totals(self, unit: Unit, news: dict[EventKind, tuple[int, IncidentId]]) -> bool:
         """Return whether the totals must be reloaded.

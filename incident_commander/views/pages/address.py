@@ -37,6 +37,8 @@ TABS: dict[Page, dict[str, str]] = {
 PERIODS = {"hour": timedelta(hours=1), "day": timedelta(1), "week": timedelta(7), "month": timedelta(30)}
 OF_PERIOD = ("results", "report")
 """The tabs of the Automation page that show a reporting period."""
+MORE_RISKS = ("20", "100")
+"""The numbers of risks that a viewer can ask for."""
 LONGEST = 200
 _TEXTS = ("q", "service", "environment")
 _CHOICES = {
@@ -45,6 +47,7 @@ _CHOICES = {
     "since": tuple(PERIODS),
     "sort": get_args(Sorting),
     "mine": ("1",),
+    "risks": MORE_RISKS,
 }
 
 

@@ -39,6 +39,7 @@ from .incident_list import incident_list
 from .incident_row import IncidentRow, incident_rows
 from .postmortem import postmortem_view
 from .results import period_tab
+from .risks import Risks
 
 _RECENT = 30
 
@@ -51,6 +52,7 @@ class Pages:
     recordings: RecordingsFolder
     status_file: StatusFile | None = None
     _dashboards: dict[tuple[str, ...] | None, Dashboard] = field(default_factory=dict, init=False)
+    risks: Risks = field(default_factory=Risks, init=False)
 
     async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
         """Return the data of the navigation bar, for viewers who may read the services in `within`."""
@@ -70,7 +72,7 @@ class Pages:
         The result depends on the services that the viewer may read (`within`), but not on the filters of the list.
         """
         if within not in self._dashboards:
-            self._dashboards[within] = Dashboard(self.operations, within)
+            self._dashboards[within] = Dashboard(self.operations, within, self.risks)
         return await self._dashboards[within].view() | await self._demo(within)
 
     async def page(self, address: Address) -> OpsView:
@@ -80,12 +82,16 @@ class Pages:
                 mine = (
                     responder_of(address.viewer, self.operations.notifications.routing) if address.get("mine") else None
                 )
+                filtered = address.changed(risks="", page=address.get("page"))
                 async with self.operations.database.read() as unit:
-                    listed = await incident_list(unit, address, await moment(unit, datetime.now(UTC)), mine)
+                    listed = await incident_list(unit, filtered, await moment(unit, datetime.now(UTC)), mine)
                 view = OpsView(
                     listing=listed.view, groups=listed.groups, sections=listed.sections, incidents=listed.rows
                 )
-                return view | await self._demo(address.within) if address.page == "practice" else view
+                if address.page == "practice":
+                    return view | await self._demo(address.within)
+                listing, rows, folded = await self.risks.views(self.operations, address, datetime.now(UTC))
+                return view | OpsView(risk_list=listing, risks=rows, folded_risks=folded)
             case "incident":
                 return OpsView(tab=address.tab) | await self._incident(address)
             case "automation":

@@ -10,7 +10,7 @@ from ..markdown import as_html_around_figure
 from ..operations import Operations
 from ..ops import OpsView
 from ..reports.executive import executive_report
-from ..results import ExecutiveView, PeriodView, VersionLink, budget_row, period_text, trend_rows
+from ..results import ExecutiveView, PeriodView, VersionLink, budget_row, period_text, risk_rows, trend_rows
 from ..trend_plots import split_trend, trend_plots
 from .address import Address
 
@@ -39,9 +39,10 @@ async def period_tab(operations: Operations, address: Address) -> OpsView:
     )
     if report:
         return OpsView(period=shown, executive=report)
+    real = trend_rows(trend)
     return OpsView(
         period=shown.updated({"note": period_text(trend)}),
-        figures=tuple(trend_rows(trend).values()) if results.live.incidents else (),
+        figures=tuple(real.values()) if results.live.incidents else tuple(risk_rows(real)),
         practice_figures=tuple(trend_rows(trend, practice=True, at=now).values()) if results.practice.incidents else (),
         trend_plots=trend_plots(trend.live),
         budgets=tuple(map(budget_row, results.error_budgets)),

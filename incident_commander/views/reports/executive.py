@@ -1,4 +1,4 @@
-"""Generates the executive report of a period in Markdown. The report of a past period depends only on the ledger."""
+"""Generates the executive report of a period in Markdown. A past period's report depends only on stored data."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
@@ -13,7 +13,7 @@ from ...domain.times import TO_RESOLVE
 from ...response.people.requests import PostmortemAsked
 from ...response.people.versions import Version, save_version, text_of, versions_of
 from ...store import Database
-from ..results import BUDGETS_COUNT, TrendRow, budget_row, period_text, trend_rows
+from ..results import BUDGETS_COUNT, TrendRow, budget_row, period_text, risk_rows, trend_rows
 from ..trend_plots import TREND_HEADING, trend_table
 
 _LABELS = {
@@ -85,6 +85,8 @@ def executive_markdown(trend: Trend) -> str:
         parts += ["\n".join(f"- {each}" for each in _summary(trend, rows)), "## Key figures", _figures(rows)]
     else:
         parts.append("No incident was opened in this period.")
+    if scored := risk_rows(rows):
+        parts += ["## Prevented outages", f"Outages prevented (estimated): **{scored[0].text}**. {scored[0].note}"]
     if live.most_expensive:
         parts += ["## Most expensive incidents", _incidents(live.most_expensive)]
     elif live.longest_outages:

@@ -1,0 +1,114 @@
+"""The list of risks, which stands below the incidents."""
+
+import reflex as rx
+from reflex.event import EventHandler
+
+from ...views.pages.risks import RiskRow, SourceRow
+from ..components.badges import chip
+from ..components.charts import plot
+from ..components.dialogs import dialog, opener
+from ..components.operator import SIGNED_IN, choice, control_form, hidden, may, problem, submit
+from ..components.panels import expandable, panel, rows
+from ..operator import TOAST
+from ..ops.people import filled
+from ..ops.risks_state import RiskState
+from ..ops.state import LiveState
+from ..reflex_internals import by_row
+
+
+def risks() -> rx.Component:
+    """Render the soonest risks, the folded ones and the sources. Render nothing if there are none of these."""
+    listing = LiveState.risk_list
+    lasts = choice("For", "lasts", ((each, each) for each in ("1 day", "4 hours", "1 week")))
+    more = rx.el.a("Show more risks", href=listing.more_href, prevent_scroll_reset=True)
+    folded = rows(by_row(LiveState.folded_risks), _folded)
+    shown = panel(
+        "Risks",
+        rx.el.ul(rx.foreach(by_row(LiveState.risks), _risk), class_name="rows risk-rows"),
+        rx.cond(listing.folded > 0, expandable(f"Snoozed and dismissed: {listing.folded}", folded)),
+        rx.cond(listing.more_href != "", rx.el.p(more, class_name="more")),
+        rx.cond(listing.sources, expandable(listing.sources_note, rows(listing.sources, _source))),
+        _dialog("snooze-risk", "Snooze", "Nobody is notified of this risk during that time.", lasts),
+        _dialog("confirm-fix", "Record your fix", "If the outage does not happen, it may count as prevented."),
+        name="risks",
+        aside=rx.el.span(listing.summary, class_name="muted"),
+    )
+    return rx.cond(listing.summary != "", shown)
+
+
+def _risk(row: RiskRow) -> rx.Component:
+    offer = _button(f"Propose fix: {row.offer}", "secondary", RiskState.command, do="fix-risk", risk=row.id)
+    return rx.el.li(
+        rx.el.div(
+            rx.el.h3(row.headline),
+            rx.el.p(
+                rx.el.span(row.service),
+                rx.cond(row.is_fixed, chip(row.note, "met", "status"), rx.el.span(row.likelihood)),
+                rx.cond(row.fix_href != "", rx.el.a("Fix: ", row.fix_state, href=row.fix_href)),
+                class_name="row-meta",
+            ),
+            rx.el.p(row.evidence, class_name="muted"),
+            rx.el.p(row.advice),
+            rx.el.div(
+                rx.cond(row.offer != "", offer),
+                rx.cond(~row.is_fixed, _button("I fixed it", do="confirm-fix", risk=row.id, shown=row.headline)),  # type: ignore[arg-type]
+                _button("Snooze", do="snooze-risk", risk=row.id, shown=row.headline),
+                _button("Dismiss", handler=RiskState.command, do="dismiss-risk", risk=row.id),
+                class_name="buttons",
+            ),
+        ),
+        rx.cond(row.plot.curves, plot(row.plot)),
+        data_risk=row.id,
+        key=row.id,
+    )
+
+
+def _folded(row: RiskRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.div(rx.el.p(row.headline), rx.el.p(row.note, class_name="row-meta")),
+        _button("Restore", handler=RiskState.command, do="restore-risk", risk=row.id),
+        key=row.id,
+    )
+
+
+def _source(row: SourceRow) -> rx.Component:
+    turn = rx.cond(row.is_on, "off", "on")
+    switch = _button(f"Switch {turn}", "secondary", RiskState.switch, do="switch", source=row.name, turn=turn)
+    return rx.el.li(
+        rx.el.div(
+            rx.el.p(rx.el.strong(row.name), rx.cond(row.is_on, "", " is switched off")),
+            rx.el.p(rx.el.span(row.scanned), rx.el.span(row.cost), class_name="row-meta"),
+            rx.el.p(row.problem, class_name="problem"),
+        ),
+        rx.cond(((row.cost != "") | ~row.is_on) & (may("administer") | ~SIGNED_IN), switch),
+    )
+
+
+def _button(
+    label: str, style: str = "quiet-button", handler: EventHandler | None = None, **fields: object
+) -> rx.Component:
+    """Render a button that calls the handler, or else opens the dialog that is named by `do`.
+
+    Visitors are asked to sign in, and the button is then pressed again for them.
+    """
+    action = rx.Var.create({name: value for name, value in fields.items() if name != "shown"}).to_string()
+    if handler is None:
+        own = opener(label, str(fields["do"]), style, action=action, **fields)
+    else:
+        fill = rx.Var.create({"action": action}).to_string()
+        own = rx.el.button(label, type="button", class_name=style, on_click=handler(fields), data_fill=fill)
+    return rx.cond(SIGNED_IN, rx.cond(may("respond"), own), opener(label, "operator", style, action=action))
+
+
+def _dialog(do: str, title: str, effect: str, *fields: rx.Component) -> rx.Component:
+    form = control_form(
+        hidden("do", do),
+        filled("risk"),
+        rx.el.output(name="shown", class_name="wide"),
+        *fields,
+        rx.el.p(effect, class_name="muted"),
+        submit(title, TOAST + do),
+        on_submit=RiskState.command,
+        reset=False,
+    )
+    return dialog(do, title, form, problem(TOAST + do))

@@ -1,0 +1,59 @@
+"""The event handlers of the list of risks."""
+
+from datetime import UTC, datetime
+
+import reflex as rx
+from reflex.event import EventSpec
+
+from ...views.operations import Operations
+from ...views.pages.address import incident_href
+from ..operator import TOAST, OperatorState, act
+from ..services import running
+from .commands import Form, after
+
+
+class RiskState(OperatorState):
+    """The controls of risks and of the sources that are scanned."""
+
+    @rx.event(background=True)
+    async def command(self, form: Form) -> EventSpec | None:
+        """Run the command in the form field `do`. If it starts a fix, go to the page on which the fix is approved."""
+        do, risk, started = str(form.get("do"))[:40], str(form.get("risk"))[:200], []
+
+        async def work(operations: Operations, by: str) -> str:
+            match do:
+                case "snooze-risk":
+                    until = after(str(form.get("lasts")), datetime.now(UTC))
+                    await operations.risks.snooze(risk, until, by)
+                    notice = f"The risk is snoozed until {until:%d %b %H:%M} UTC."
+                case "dismiss-risk":
+                    await operations.risks.dismiss(risk, by)
+                    notice = "The risk is dismissed. You can restore it under “Snoozed and dismissed”."
+                case "restore-risk":
+                    await operations.risks.restore(risk, by)
+                    notice = "The risk is restored."
+                case "confirm-fix":
+                    await operations.risks.confirm_fix(risk, by)
+                    notice = "Your fix is recorded."
+                case "fix-risk":
+                    started.append(await operations.fix_ahead.start(risk, by))
+                    notice = "The agents are preparing the fix."
+                case _:
+                    raise ValueError(f"{do!r} is not a command for a risk")
+            running().live.pages.risks.expire()
+            running().live.notify(frozenset())
+            return notice
+
+        await act(self, TOAST + do, work)
+        return rx.redirect(incident_href(started[0])) if started else None
+
+    @rx.event(background=True)
+    async def switch(self, form: Form) -> None:
+        """Switch the scan of a source on or off."""
+
+        async def work(operations: Operations, by: str) -> str:
+            name, on = str(form.get("source"))[:200], form.get("turn") == "on"
+            await operations.risks.switch(name, on, by)
+            return f"Scans of {name} are switched {'on' if on else 'off'}."
+
+        await act(self, f"{TOAST}switch", work)

@@ -1,0 +1,169 @@
+"""Builds the list of risks on /ops, with the sources that are scanned for them."""
+
+import time
+from datetime import datetime, timedelta
+
+from ...analysis.risks import headline
+from ...domain.base import Value
+from ...domain.risk import TrackedRisk
+from ...domain.texts import wording as text
+from ...risks.service import ScanSource
+from ...store.risks import open_risks
+from ..charts import ChartView
+from ..operations import Operations
+from .address import MORE_RISKS, Address, incident_href
+from .risk_plot import risk_plot
+
+SOONEST = 3
+"""The number of risks that are listed until the viewer asks for more."""
+REST_FACTOR = 20
+"""The risks are read again only after the duration of the previous read, multiplied by this factor."""
+_DEFECT_DUE = timedelta(days=1)
+"""A defect has no time of failure. It is listed as if it were due after this time."""
+
+
+class RiskRow(Value):
+    """One risk.
+
+    Attributes:
+        note: Who has snoozed, dismissed or fixed the risk.
+        offer: The action that would remove the risk. It is empty if none can be started.
+        fix_state, fix_href: The status and the page of the fix that was started.
+    """
+
+    id: str
+    service: str
+    headline: str
+    likelihood: str = ""
+    evidence: str = ""
+    advice: str = ""
+    plot: ChartView = ChartView()
+    note: str = ""
+    is_fixed: bool = False
+    offer: str = ""
+    fix_state: str = ""
+    fix_href: str = ""
+
+
+Rows = tuple[RiskRow, ...]
+
+
+class SourceRow(Value):
+    """A source that can be scanned. `cost` is empty if its queries are free."""
+
+    name: str
+    is_on: bool
+    scanned: str
+    problem: str
+    cost: str
+
+
+class RiskList(Value):
+    """What surrounds the rows.
+
+    Attributes:
+        summary: The number of risks, or why there is none. If it is empty, the list is not shown.
+        folded: The number of snoozed and dismissed risks.
+        more_href: The address that lists more risks, if there are more.
+    """
+
+    summary: str = ""
+    folded: int = 0
+    more_href: str = ""
+    sources: tuple[SourceRow, ...] = ()
+    sources_note: str = ""
+
+
+class Risks:
+    """Reads the open risks for all viewers. The more there are, the less often they are read."""
+
+    def __init__(self) -> None:
+        self._open: list[TrackedRisk] = []
+        self._rest_until = 0.0
+
+    def expire(self) -> None:
+        """Make the next view read the risks again, so that a person sees the effect of a control at once."""
+        self._rest_until = 0.0
+
+    async def most_urgent(
+        self, operations: Operations, within: tuple[str, ...] | None, now: datetime
+    ) -> TrackedRisk | None:
+        """Return the soonest risk that nobody has snoozed, dismissed or fixed."""
+        found = await self._read(operations, within, now)
+        return next((each for each in found if not (each.fixed_at or _folded(each, now))), None)
+
+    async def views(self, operations: Operations, address: Address, now: datetime) -> tuple[RiskList, Rows, Rows]:
+        """Return the list, its rows, and its folded rows. Only viewers of all services see the sources."""
+        found, most = await self._read(operations, address.within, now), int(address.get("risks") or SOONEST)
+        active, folded = ([each for each in found if bool(_folded(each, now)) == hidden] for hidden in (False, True))
+        sources = await operations.risks.sources() if address.within is None else []
+        more = next((each for each in MORE_RISKS if most < int(each) and most < max(len(active), len(folded))), "")
+        summary = f"The soonest {most} of {len(active):,}" if len(active) > most else text.counted(len(active), "risk")
+        if not active:
+            is_known = folded or any(each.is_on and each.last_scan and not each.problem for each in sources)
+            summary = "No open risks" if is_known else "No source has been scanned"
+        failing, off = sum(bool(each.problem) for each in sources), sum(not each.is_on for each in sources)
+        notes = [f"{failing} with a problem"] * bool(failing) + [f"{off} switched off"] * bool(off)
+        listing = RiskList(
+            summary=summary if found or sources else "",
+            folded=len(folded),
+            more_href=address.changed(risks=more, page=address.get("page")).href if more else "",
+            sources=tuple(map(_source_row, sources)),
+            sources_note=", ".join([f"Sources: {len(sources)}", *notes]),
+        )
+        aside = [
+            RiskRow(id=each.id, service=each.service, headline=headline(each, now), note=_folded(each, now))
+            for each in folded[:most]
+        ]
+        return listing, tuple([await self._row(operations, each, now) for each in active[:most]]), tuple(aside)
+
+    async def _read(self, operations: Operations, within: tuple[str, ...] | None, now: datetime) -> list[TrackedRisk]:
+        if (began := time.monotonic()) >= self._rest_until:
+            async with operations.database.read() as unit:
+                self._open = await open_risks(unit.values)
+            self._rest_until = began + REST_FACTOR * (time.monotonic() - began)
+        own = (each for each in self._open if within is None or each.service.lower() in within)
+        return sorted(
+            own, key=lambda each: (bool(each.fixed_at), now + _DEFECT_DUE if each.defect else each.expected_at)
+        )
+
+    async def _row(self, operations: Operations, risk: TrackedRisk, now: datetime) -> RiskRow:
+        fix = None
+        if risk.fix:
+            async with operations.database.read() as unit:
+                fix = await unit.incidents.find(risk.fix)
+        is_busy = risk.fixed_at or (fix and not fix.ended_at)
+        offer = None if is_busy else await operations.fix_ahead.offered(risk)
+        return RiskRow(
+            id=risk.id,
+            service=risk.service,
+            headline=headline(risk, now),
+            likelihood="" if risk.defect else f"{text.share(risk.probability)} likely if nobody acts",
+            evidence=risk.evidence,
+            advice=risk.advice,
+            plot=risk_plot(risk),
+            note=f"Fixed by {risk.fixed_by} on {risk.fixed_at:%d %b at %H:%M} UTC" if risk.fixed_at else "",
+            is_fixed=risk.fixed_at is not None,
+            offer=text.action_text(offer) if offer else "",
+            fix_state=text.status_words(fix) if fix else "",
+            fix_href=incident_href(fix.id) if fix else "",
+        )
+
+
+def _folded(risk: TrackedRisk, now: datetime) -> str:
+    """Return why a risk is folded, or an empty string if it is not."""
+    if risk.dismissed_by:
+        return f"Dismissed by {risk.dismissed_by}"
+    until = risk.snoozed_until
+    return f"Snoozed until {until:%d %b %H:%M} UTC" if until and until > now else ""
+
+
+def _source_row(source: ScanSource) -> SourceRow:
+    cost, last = source.monthly_cost, source.last_scan
+    return SourceRow(
+        name=source.name,
+        is_on=source.is_on,
+        scanned=f"Last scanned on {last:%d %b at %H:%M} UTC" if last else "Not scanned yet",
+        problem=source.problem,
+        cost="" if cost is None else f"Scans cost an estimated {text.usd(cost)} a month",
+    )
