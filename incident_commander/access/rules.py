@@ -13,7 +13,7 @@ class Rule(Value):
     """One rule of rights.toml. The comment at the top of that file explains the values."""
 
     needs: Right | Literal["nothing", "account", "sender", "signature", "link"]
-    over: Literal["all", "any", "incident", "both incidents", "target", "silence", "kill switch"] = "all"
+    over: Literal["all", "any", "incident", "both incidents", "target", "silence", "risk", "kill switch"] = "all"
     limited: bool = False
     routes: tuple[str, ...] = ()
     handlers: tuple[str, ...] = ()

@@ -403,6 +403,11 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"{by} withdrew the confirmation or correction of the cause", reason, "mark")
         case "weights.reset":
             return EventText(f"{by} reset the learned weights", reason, "mark")
+        case "risk.found" | "risk.handled" | "risk.scored":
+            change = text.words(_string(payload, "change") or _string(payload, "status") or "found")
+            return EventText(f"Risk for {_string(payload, 'service')}: {change}", _string(payload, "what"), "mark")
+        case "scan.switched":
+            return EventText(f"{by} switched {'on' if payload.get('on') else 'off'} the scan of {payload['source']}")
         case "agents.reset":
             return EventText(f"{by} reset the agents", tone="mark")
         case "backtest.confirmed":

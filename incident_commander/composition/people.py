@@ -6,6 +6,7 @@ from functools import partial
 
 from ..backtest.service import Backtesting
 from ..connections import slack_of, usage_of
+from ..domain.health import HealthRow
 from ..health import health
 from ..onboarding.changes import Changes
 from ..onboarding.service import Setup
@@ -23,6 +24,7 @@ from ..response.people.action_items import ActionItems
 from ..response.people.assignees import Assignees
 from ..response.people.orders import Orders
 from ..response.slack.questions import SlackAsking
+from ..risks.service import RiskService
 from ..views.conversations import Conversations
 from ..views.operations import Operations
 from ..views.slack_threads import SlackThreads
@@ -55,6 +57,13 @@ def build_operations(
     asking = SlackAsking(database, approvals.pending, slack, base.page) if slack else None
     model, changes = ai.endpoint if ai else None, Changes(database, settings)
     parts = (base.analysts, asking, connections, response.queues, ai, models.end_of_life, notifications)
+    risks = RiskService(
+        database, lambda: connections.environment.capacities, timedelta(minutes=settings.risk_scan_minutes)
+    )
+
+    async def broken_parts() -> tuple[HealthRow, ...]:
+        return (*await base.leadership.rows(), *await risks.health())
+
     operations = Operations(
         database=database,
         company=environments.company,
@@ -78,10 +87,11 @@ def build_operations(
         personal_channels=PersonalChannels(database, routing, settings),
         notifications=notifications,
         overrides=Overrides(database, routing.on_call),
+        risks=risks,
         setup=Setup(
             changes, connections, environments.connect, response.intake, manual, notifications, base.catalogue, model
         ),
-        health=partial(health, settings, database, *parts, response.exports, base.leadership.rows),
+        health=partial(health, settings, database, *parts, response.exports, broken_parts),
         public_keys=base.voters.public_keys,
         rule=base.quorum,
         ai_services=(*([endpoint_state(model.endpoint)] if model else []), *configured(settings.model_dump())),

@@ -98,6 +98,10 @@ EventKind = Literal[
     "label.withdrawn",
     "weights.reset",
     "incidents.archived",
+    "risk.found",
+    "risk.handled",
+    "risk.scored",
+    "scan.switched",
 ]
 ALERT_EVENTS: tuple[EventKind, ...] = (
     "alert.grouped", "alert.resent", "alert.acknowledged", "alert.resolved", "alert.expired",

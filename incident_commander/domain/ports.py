@@ -25,6 +25,7 @@ from .plan import Action, ApprovalAnswer, Authorisation, Plan, Receipt
 from .plugins import PluginChoice
 from .policy import Circumstances, Notice
 from .record import Comparison
+from .risk import CapacityPort
 from .scores import Scores
 from .telemetry import (
     AlertSignal,
@@ -345,6 +346,7 @@ class Environment:
         accounts: The AWS accounts, one for each region.
         listing: The contents of the resources file, or None if there is no such file.
         queries: The sources that evaluate PromQL, in order of preference.
+        capacities: The sources that can be scanned for risks.
         traits: How incidents in this environment are handled. The value must equal what `traits_of` returns for the
             environment.
         voter_faults: The faults to inject into the voters. If it is None, the faults injected by operators are used.
@@ -379,6 +381,7 @@ class Environment:
     plugins: PluginChoice | None = None
     accounts: tuple[AccountPort, ...] = ()
     with_accounts: "Callable[[Environment, frozenset[str]], Environment] | None" = None
+    capacities: tuple[CapacityPort, ...] = ()
     listing: Listing | None = None
 
 

@@ -10,7 +10,7 @@ from .findings import Cure, Defect, Probability
 from .telemetry import Gap, MetricSeries, Window
 
 RiskKind = Literal["disk", "inodes", "memory", "descriptors", "connections", "expiry", "credits", "quota", "other"]
-RiskStatus = Literal["open", "came_true", "prevented", "passed"]
+RiskStatus = Literal["open", "came_true", "prevented", "passed", "unknown"]
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -129,10 +129,15 @@ class TrackedRisk(Risk):
     """A risk with its history.
 
     Attributes:
-        status: `passed` means that the crossing did not happen, but does not count as prevented.
+        status: `passed` means that the crossing did not happen, but does not count as prevented. `unknown`
+            means that the resource could not be read when its time came.
         found_at: When a scan first reported the risk.
         fix: The record of the response that fixes the risk ahead of time, if one was started.
         fixed_at, fixed_by: When an action ran or a person confirmed a fix, and who did.
+        is_listed: False if the risk is no longer forecast, or an incident covers it. It is still scored.
+        misses: The number of scans in a row that have not found the risk.
+        due_at: When the risk is scored if nobody acts. Later forecasts do not move it.
+        before_fix: The probability and the deadline of the last forecast that was made before anybody acted.
     """
 
     status: RiskStatus = "open"
@@ -143,6 +148,11 @@ class TrackedRisk(Risk):
     fix: IncidentId | None = None
     fixed_at: UtcDatetime | None = None
     fixed_by: str = ""
+    is_listed: bool = True
+    misses: int = 0
+    due_at: UtcDatetime | None = None
+    before_fix: tuple[Probability, UtcDatetime] | None = None
+    paged_at: UtcDatetime | None = None
 
 
 class RiskScore(Value):

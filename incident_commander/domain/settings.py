@@ -152,6 +152,13 @@ class Settings(BaseSettings):
         description="How many incidents are investigated at the same time. An investigation never waits for "
         "those of a lower priority, so the total can be higher.",
     )
+    risk_scan_minutes: float = Field(
+        default=15,
+        ge=0,
+        le=24 * 60,
+        description="The number of minutes between two scans of the connected sources for risks, such as a disk that "
+        "is filling up. Set it to 0 to switch the scan off.",
+    )
     notify_urls: list[str] = Field(
         default=[],
         repr=False,

@@ -157,6 +157,7 @@ class LiveConnections:
             details=ports.details,
             rules=ports.rules,
             queries=ports.queries,
+            capacities=ports.capacities,
         )
         for listener in self.listeners:
             listener(self.environment)

@@ -22,6 +22,7 @@ from ..domain.ports import (
     TopologyPort,
     TracesPort,
 )
+from ..domain.risk import CapacityPort
 from ..domain.telemetry import Change, Window
 from .merging import MergedChanges, MergedLogs, MergedMetrics, MergedTopology, MergedTraces, PlacedMetrics
 from .named_changes import NamedChanges
@@ -98,7 +99,8 @@ class Sources:
             # AWS recognises its own alarms exactly, so it comes before Prometheus, which goes by an alert's name.
             rules=tuple(source for source in reversed(self.every) if isinstance(source, AlertRulesPort)),
         )
-        environment = replace(environment, accounts=self.aws)
+        capacities = tuple(source for source in self.every if isinstance(source, CapacityPort))
+        environment = replace(environment, accounts=self.aws, capacities=capacities)
         knows_names = topology is not None and any(isinstance(source, NamesPort) for source in self.topology)
         return under_main_names(environment, topology) if topology and knows_names else environment
 

@@ -39,6 +39,7 @@ from ..response.people.orders import Orders
 from ..response.quarantine import Quarantine
 from ..response.stage_context import load_record
 from ..response.trust import Trust
+from ..risks.service import RiskService
 from ..sandbox import PracticeCompany
 from ..store import Database
 from .conversations import Conversations
@@ -85,6 +86,7 @@ class Operations:
     ai_services: tuple[ServiceState, ...]
     paused_ai_services: Callable[[], tuple[str, ...]]
     conversations: Conversations
+    risks: RiskService
 
     @cached_property
     def results(self) -> LedgerResults:

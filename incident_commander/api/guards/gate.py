@@ -175,6 +175,7 @@ async def _fields(request: Request) -> Fields:
     body = sent if isinstance(sent, dict) else {}
     return {
         "incident": named.get("incident_id"),
+        "risk": named.get("risk_id"),
         "other": body.get("to" if "fingerprint" in named else "incident_id"),
         "class": body.get("scope") == "class" or None,
         "turn": "on" if body.get("on") is True else "off",

@@ -19,6 +19,7 @@ from ...domain.matchers import Matchers
 from ...domain.record import IncidentRecord
 from ...paging.silences import silences
 from ...store import Unit, UnknownIncident
+from ...store.risks import open_risk
 
 RUNS_BURST, RUNS_SECONDS = 30, 10
 """The rate limit for a client's simulated runs: the burst size, and the seconds between runs after the burst."""
@@ -33,6 +34,7 @@ _FOR = {
     "both incidents": " for a service of each incident",
     "target": " for the service that the action changes",
     "silence": " for all services, or for the one service that the silence names",
+    "risk": " for the service of this risk",
     "kill switch": "; to allow actions again, approver for all services",
 }
 
@@ -122,6 +124,9 @@ async def _covers(unit: Unit, rights: Rights, right: Right, rule: Rule, fields: 
         known = await silences(unit, datetime.now(UTC))
         ended = [name for each in known if each.id == fields.get("silence") for name in each.services]
         return rights.has(right, ended if fields.get("do") == "end-silence" else [fields.get("service", "").strip()])
+    if rule.over == "risk":
+        risk = await open_risk(unit.values, fields.get("risk", ""))
+        return risk is not None and rights.has(right, [risk.service])
     incident = await _incident(unit, fields.get("incident", ""))
     if rule.over == "target":
         plan = IncidentRecord(incident, await unit.ledger.of_incident(incident.id)).plan(Digest(fields.get("plan", "")))

@@ -1,0 +1,52 @@
+"""Decides which sources may be scanned, and remembers how far the scan of each has come."""
+
+from collections.abc import Iterable
+from datetime import timedelta
+from decimal import Decimal
+
+from ..domain.base import JsonObject, UtcDatetime, Value
+from ..domain.telemetry import Gap
+from ..store.values import Values
+
+MOST_QUERIES = 100
+"""The budget of one scan for each source. The resources of open risks are read again in addition."""
+HISTORY = timedelta(days=14)
+SWITCHES = "risk/switches"
+"""The name of the stored value that says which sources an admin has switched on or off."""
+
+_PROGRESS = "risk/progress/"
+
+
+class Progress(Value):
+    """The last scan of a source. `defects` has the IDs of the defects that it saw."""
+
+    cursor: str = ""
+    tried_at: UtcDatetime | None = None
+    scanned_at: UtcDatetime | None = None
+    problem: str = ""
+    defects: tuple[str, ...] = ()
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the last attempt read nothing."""
+        return bool(self.problem) and self.tried_at != self.scanned_at
+
+
+def is_scanned(switches: JsonObject, name: str, cost: Decimal | None) -> bool:
+    """Return whether a source may be scanned. A source that charges for queries is off until it is switched on."""
+    return switches.get(name, cost is None) is True
+
+
+async def progress_of(values: Values, source: str) -> Progress:
+    """Return the last scan of a source."""
+    return Progress.model_validate(await values.get(_PROGRESS + source) or {})
+
+
+async def put_progress(values: Values, source: str, progress: Progress) -> None:
+    """Store the last scan of a source."""
+    await values.put(_PROGRESS + source, progress.model_dump(mode="json"))
+
+
+def problem_of(gaps: Iterable[Gap]) -> str:
+    """Describe the first gap and its remedy. Return an empty string if there is none."""
+    return next(("; ".join(filter(None, (gap.reason, gap.remedy))) for gap in gaps), "")

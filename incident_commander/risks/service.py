@@ -1,0 +1,130 @@
+"""Lets people list, snooze, dismiss and confirm risks, and choose the sources that are scanned."""
+
+from collections.abc import Callable
+from datetime import datetime, timedelta
+from decimal import ROUND_UP, Decimal
+
+from ..domain.base import UtcDatetime, Value
+from ..domain.event import INSTALLATION
+from ..domain.health import HealthRow
+from ..domain.ports import SourceUnavailable
+from ..domain.risk import CapacityPort, RiskScore, TrackedRisk
+from ..store import Database
+from ..store.manual_changes import NotPossible, append
+from ..store.risks import open_risk, open_risks, put_risk, score
+from .reading import MOST_QUERIES, SWITCHES, is_scanned, problem_of, progress_of
+
+MONTH = timedelta(days=30)
+USUAL_INTERVAL = timedelta(minutes=15)
+"""The interval for which costs are estimated while the scan is switched off."""
+
+
+class UnknownRisk(NotPossible):
+    """There is no open risk with this ID, or no source with this name."""
+
+
+class ScanSource(Value):
+    """A source that can be scanned for risks.
+
+    Attributes:
+        monthly_usd: The estimated cost of a month of scans. None if queries are free, or if the estimate failed.
+        problem: What the last scan could not read. Empty if it read everything.
+    """
+
+    name: str
+    monthly_usd: Decimal | None
+    is_on: bool
+    scanned_at: UtcDatetime | None
+    problem: str
+
+
+class RiskService:
+    """The operations on risks. `interval` is the time between two scans, and is zero if the scan is switched off."""
+
+    def __init__(self, database: Database, ports: Callable[[], tuple[CapacityPort, ...]], interval: timedelta) -> None:
+        self._database, self._ports, self.interval = database, ports, interval
+
+    async def listed(self) -> tuple[list[TrackedRisk], RiskScore]:
+        """Return the current risks, and the score of the last 30 days."""
+        now = self._database.now()
+        async with self._database.read() as unit:
+            return await open_risks(unit.values), await score(unit.values, now - MONTH, now)
+
+    async def snooze(self, risk_id: str, until: datetime, by: str) -> TrackedRisk:
+        """Notify nobody of a risk until a time. Like the next three methods, this raises UnknownRisk."""
+        return await self._change(risk_id, "snoozed", by, lambda _: {"snoozed_until": until})
+
+    async def dismiss(self, risk_id: str, by: str) -> TrackedRisk:
+        """Notify nobody of a risk any more. It is still scored."""
+        return await self._change(risk_id, "dismissed", by, lambda risk: {"dismissed_by": risk.dismissed_by or by})
+
+    async def restore(self, risk_id: str, by: str) -> TrackedRisk:
+        """End a snooze or a dismissal."""
+        return await self._change(risk_id, "restored", by, lambda _: {"snoozed_until": None, "dismissed_by": ""})
+
+    async def confirm_fix(self, risk_id: str, by: str) -> TrackedRisk:
+        """Record that a person has fixed a risk, unless a fix is already recorded."""
+        fixed: dict[str, object] = {"fixed_at": self._database.now(), "fixed_by": by}
+        return await self._change(risk_id, "fixed", by, lambda risk: {} if risk.fixed_at else fixed)
+
+    async def sources(self) -> list[ScanSource]:
+        """Return the sources that can be scanned. This sends no query that is charged."""
+        return [await self._source(port) for port in self._ports()]
+
+    async def switch(self, name: str, on: bool, by: str) -> ScanSource:
+        """Switch the scan of a source on or off, and record the estimated cost.
+
+        Raises:
+            UnknownRisk: There is no such source.
+            NotPossible: The source is to be switched on, but its cost cannot be estimated.
+        """
+        port = next((each for each in self._ports() if each.scan_name == name), None)
+        if port is None:
+            raise UnknownRisk(f"there is no source {name!r} that can be scanned")
+        try:
+            cost = await self._monthly_cost(port) if on else None
+        except SourceUnavailable as error:
+            raise NotPossible(f"the cost of scanning {name} cannot be estimated: {problem_of(error.gaps)}") from error
+        async with self._database.write() as unit:
+            await unit.values.put(SWITCHES, {**(await unit.values.get(SWITCHES) or {}), name: on})
+            estimate = None if cost is None else str(cost)
+            await append(unit, INSTALLATION, "scan.switched", by, {"source": name, "on": on, "monthly_usd": estimate})
+        return await self._source(port)
+
+    async def health(self) -> list[HealthRow]:
+        """Return a health row for each source whose last scan failed."""
+        async with self._database.read() as unit:
+            switches = await unit.values.get(SWITCHES) or {}
+            last = {each.scan_name: await progress_of(unit.values, each.scan_name) for each in self._ports()}
+        return [
+            HealthRow(name=f"risk scan of {name}", state="degraded", detail=f"The last scan failed: {each.problem}")
+            for name, each in last.items()
+            if self.interval and each.has_failed and switches.get(name) is not False
+        ]
+
+    async def _source(self, port: CapacityPort) -> ScanSource:
+        name = port.scan_name
+        async with self._database.read() as unit:
+            switches, last = await unit.values.get(SWITCHES) or {}, await progress_of(unit.values, name)
+        try:
+            cost, problem = await self._monthly_cost(port), last.problem
+            is_on = is_scanned(switches, name, cost)
+        except SourceUnavailable as error:
+            cost, problem, is_on = None, problem_of(error.gaps), switches.get(name) is True
+        return ScanSource(name=name, monthly_usd=cost, is_on=is_on, scanned_at=last.scanned_at, problem=problem)
+
+    async def _monthly_cost(self, port: CapacityPort) -> Decimal | None:
+        cost, scans = await port.scan_cost(MOST_QUERIES), Decimal(MONTH / (self.interval or USUAL_INTERVAL))
+        return None if cost is None else (cost * scans).quantize(Decimal("0.01"), ROUND_UP)
+
+    async def _change(
+        self, risk_id: str, change: str, by: str, fields: Callable[[TrackedRisk], dict[str, object]]
+    ) -> TrackedRisk:
+        async with self._database.write() as unit:
+            if (risk := await open_risk(unit.values, risk_id)) is None:
+                raise UnknownRisk(f"there is no open risk {risk_id!r}")
+            if (changed := risk.updated(fields(risk))) != risk:
+                await put_risk(unit.values, changed)
+                facts = changed.model_dump(mode="json", include={"id", "service", "what", "snoozed_until"})
+                await append(unit, INSTALLATION, "risk.handled", by, {**facts, "change": change})
+        return changed
