@@ -4,7 +4,7 @@ import asyncio
 import logging
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from heapq import nlargest
 
@@ -27,6 +27,7 @@ LISTED = 10
 Within = tuple[str, ...] | None
 _EVENTS_AT_ONCE = 5000
 _MONTH = timedelta(days=30)
+_EVER = datetime(2000, 1, 1, tzinfo=UTC)
 _log = logging.getLogger(__name__)
 
 
@@ -155,8 +156,10 @@ class LedgerResults:
 
     async def _with_risks(self, results: Results, within: Within) -> Results:
         """Add the figures of scored forecasts. They are not in the ledger, so they are not cached with the rest."""
+        if within is not None:  # outcomes are not stored by service
+            return results
         async with self._database.read() as unit:
-            found = risk_figures(await score(unit.values, results.period.start, results.period.end, within))
+            found = risk_figures(await score(unit.values, results.period.start or _EVER, results.period.end))
         live = results.live.model_copy(update={"figures": results.live.figures | found})
         return results.model_copy(update={"live": live}) if found else results
 

@@ -40,8 +40,7 @@ class RiskState(OperatorState):
                     notice = "The agents are preparing the fix."
                 case _:
                     raise ValueError(f"{do!r} is not a command for a risk")
-            running().live.pages.risks.expire()
-            running().live.notify(frozenset())
+            _show_at_once()
             return notice
 
         await act(self, TOAST + do, work)
@@ -54,6 +53,12 @@ class RiskState(OperatorState):
         async def work(operations: Operations, by: str) -> str:
             name, on = str(form.get("source"))[:200], form.get("turn") == "on"
             await operations.risks.switch(name, on, by)
+            _show_at_once()
             return f"Scans of {name} are switched {'on' if on else 'off'}."
 
         await act(self, f"{TOAST}switch", work)
+
+
+def _show_at_once() -> None:
+    running().live.pages.risks.expire()
+    running().live.notify(frozenset())

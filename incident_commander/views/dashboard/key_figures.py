@@ -68,6 +68,8 @@ async def key_figures(
             count, share = scored
             note = f"Without action, {share.text} came true" if share.known else "Outages forecast and fixed in time"
             figure = KeyFigure(key=key, label=count.name, value=count.text, note=note, meaning=count.note)
+        elif key == "prevented" and within is not None:
+            figure = figure.updated({"note": "Not counted for single services", "meaning": ""})
         elif row.measuring:
             figure = earlier.get(key) or figure.updated({"note": row.note})
         elif has_data and row.known:

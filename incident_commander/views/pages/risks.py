@@ -1,5 +1,7 @@
 """Builds the list of risks on /ops, with the sources that are scanned for them."""
 
+import asyncio
+import logging
 import time
 from datetime import datetime, timedelta
 
@@ -14,10 +16,14 @@ from ..operations import Operations
 from .address import MORE_RISKS, Address, incident_href
 from .risk_plot import risk_plot
 
+log = logging.getLogger(__name__)
+
 SOONEST = 3
 """The number of risks that are listed until the viewer asks for more."""
 REST_FACTOR = 20
 """The risks are read again only after the duration of the previous read, multiplied by this factor."""
+SOURCES_SECONDS = 30.0
+"""How often the sources are read. Estimating a cost can take a request to the source."""
 _DEFECT_DUE = timedelta(days=1)
 """A defect has no time of failure. It is listed as if it were due after this time."""
 
@@ -79,11 +85,13 @@ class Risks:
 
     def __init__(self) -> None:
         self._open: list[TrackedRisk] = []
-        self._rest_until = 0.0
+        self._sources: list[ScanSource] = []
+        self._loading: asyncio.Task[None] | None = None
+        self._rest_until = self._sources_due = 0.0
 
     def expire(self) -> None:
         """Make the next view read the risks again, so that a person sees the effect of a control at once."""
-        self._rest_until = 0.0
+        self._rest_until = self._sources_due = 0.0
 
     async def most_urgent(
         self, operations: Operations, within: tuple[str, ...] | None, now: datetime
@@ -96,11 +104,11 @@ class Risks:
         """Return the list, its rows, and its folded rows. Only viewers of all services see the sources."""
         found, most = await self._read(operations, address.within, now), int(address.get("risks") or SOONEST)
         active, folded = ([each for each in found if bool(_folded(each, now)) == hidden] for hidden in (False, True))
-        sources = await operations.risks.sources() if address.within is None else []
+        sources = await self._known_sources(operations) if address.within is None and operations.risks.interval else []
         more = next((each for each in MORE_RISKS if most < int(each) and most < max(len(active), len(folded))), "")
         summary = f"The soonest {most} of {len(active):,}" if len(active) > most else text.counted(len(active), "risk")
         if not active:
-            is_known = folded or any(each.is_on and each.last_scan and not each.problem for each in sources)
+            is_known = folded or any(each.is_on and each.scanned_at and not each.problem for each in sources)
             summary = "No open risks" if is_known else "No source has been scanned"
         failing, off = sum(bool(each.problem) for each in sources), sum(not each.is_on for each in sources)
         notes = [f"{failing} with a problem"] * bool(failing) + [f"{off} switched off"] * bool(off)
@@ -126,6 +134,20 @@ class Risks:
         return sorted(
             own, key=lambda each: (bool(each.fixed_at), now + _DEFECT_DUE if each.defect else each.expected_at)
         )
+
+    async def _known_sources(self, operations: Operations) -> list[ScanSource]:
+        """Return the sources as last read. They are read in the background, so that a slow one holds up no page."""
+
+        async def load() -> None:
+            try:
+                self._sources = await operations.risks.sources()
+            except Exception:  # the incidents must still be shown
+                log.exception("the sources of the risk scan could not be read")
+
+        if time.monotonic() >= self._sources_due and (self._loading is None or self._loading.done()):
+            self._loading, self._sources_due = asyncio.create_task(load()), time.monotonic() + SOURCES_SECONDS
+            await asyncio.wait([self._loading], timeout=0.1)
+        return self._sources
 
     async def _row(self, operations: Operations, risk: TrackedRisk, now: datetime) -> RiskRow:
         fix = None
@@ -159,7 +181,7 @@ def _folded(risk: TrackedRisk, now: datetime) -> str:
 
 
 def _source_row(source: ScanSource) -> SourceRow:
-    cost, last = source.monthly_cost, source.last_scan
+    cost, last = source.monthly_usd, source.scanned_at
     return SourceRow(
         name=source.name,
         is_on=source.is_on,

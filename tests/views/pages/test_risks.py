@@ -1,0 +1,131 @@
+"""The list of risks, the prediction agent's card and the count of prevented outages, over a real database."""
+
+import asyncio
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal
+from unittest.mock import AsyncMock
+
+import pytest
+
+from incident_commander.business.periods import period_of
+from incident_commander.domain.risk import TrackedRisk
+from incident_commander.risks.service import ScanSource
+from incident_commander.store.risks import add_outcome, put_risk
+from incident_commander.views.dashboard.cards import agent_cards, with_risk
+from incident_commander.views.pages.address import Address
+from incident_commander.views.pages.reading import Pages
+from incident_commander.views.pages.risk_plot import risk_plot
+from incident_commander.views.reports.executive import executive_report
+from tests.access.team import team_in
+from tests.business import ledgers
+
+
+def filling_disk(service, hours, **fields):
+    now = datetime.now(UTC)
+    return TrackedRisk(
+        id=f"risk-{service}", service=service, metric="disk_used", kind="disk", subject="/var/lib/data",
+        what=f"{service}'s disk will be full.", evidence="It has grown by 1.2 GB an hour since Tuesday's release.",
+        advice="Free some space, or enlarge the volume.", probability=0.93, at=now, found_at=now, source="Prometheus",
+        earliest=now + timedelta(hours=0.85 * hours), expected_at=now + timedelta(hours=hours),
+        latest=now + timedelta(hours=1.15 * hours), unit="bytes", limit=200e9,
+        points=tuple((now.timestamp() - 3600 * ago, 200e9 - 1.2e9 * (hours + min(ago, 40))) for ago in range(72, -1, -1)),
+    ).updated(fields)  # fmt: skip
+
+
+@pytest.fixture
+async def team(tmp_path):
+    async with team_in(tmp_path) as team:
+        yield team
+
+
+async def pages_with(team, *risks):
+    async with team.commander.database.write() as unit:
+        for risk in risks:
+            await put_risk(unit.values, risk)
+    return Pages(team.commander.operations, None)
+
+
+def prediction(view):
+    return next(card for card in view.cards if card.name == "prediction")
+
+
+async def test_the_soonest_risks_are_listed_and_viewers_see_only_their_services(team):
+    assert (await (await pages_with(team)).page(Address("list"))).risk_list.summary == ""
+    now = datetime.now(UTC)
+    pages = await pages_with(
+        team,
+        *(filling_disk(f"db{number}", 30 + number) for number in range(5)),
+        filling_disk("snoozed", 1, snoozed_until=now + timedelta(hours=1)),
+        filling_disk("dismissed", 2, dismissed_by="Ada"),
+        filling_disk("fixed", 3, fixed_at=now, fixed_by="Ada"),
+        filling_disk("woken", 4, snoozed_until=now),
+    )
+    first = await pages.page(Address("list"))
+    assert [row.service for row in first.risks] == ["woken", "db0", "db1"]
+    assert [row.service for row in first.folded_risks] == ["snoozed", "dismissed"]
+    assert (first.risk_list.summary, first.risk_list.more_href) == ("The soonest 3 of 7", "/ops?risks=20")
+    assert prediction(await pages.dashboard()).finding == first.risks[0].headline
+
+    every = await pages.page(Address.of("/ops", {"risks": "20"}))
+    assert (len(every.risks), every.risks[-1].is_fixed, every.risk_list.more_href) == (7, True, "")
+    assert every.listing == first.listing
+
+    limited = await pages.page(Address("list", within=("db3",))) | await pages.dashboard(("db3",))
+    assert ([row.service for row in limited.risks], limited.folded_risks) == (["db3"], ())
+    assert "db3" in prediction(limited).finding
+    assert prediction(await pages.dashboard(("search",))).state == "idle"
+
+
+async def test_sources_are_shown_with_their_cost_and_a_slow_one_holds_up_no_page(team):
+    pages, answer = await pages_with(team), asyncio.Event()
+
+    async def sources():
+        await answer.wait()
+        return [ScanSource(name="CloudWatch", monthly_usd=Decimal("4.32"), is_on=False, scanned_at=None, problem="")]
+
+    team.commander.operations.risks.sources = AsyncMock(side_effect=sources)
+    assert (await pages.page(Address("list"))).risk_list.sources == ()
+    answer.set()
+    await asyncio.sleep(0.01)
+    shown = (await pages.page(Address("list"))).risk_list
+    assert (shown.summary, shown.sources_note) == ("No source has been scanned", "Sources: 1, 1 switched off")
+    assert "$4.32 a month" in shown.sources[0].cost
+    assert (await pages.page(replace(Address("list"), within=("cart",)))).risk_list.sources == ()
+
+
+def test_the_card_keeps_the_incident_that_the_agent_works_on():
+    card, risk = agent_cards(())[2], filling_disk("db", 30)
+    done = card.updated({"state": "done", "incident": {"id": "inc-1"}})
+    cases = ((card.updated({"state": "working"}), ()), (done, ("inc-1",)), (done, ()))
+    assert [with_risk(each, risk, risk.at, busy).state for each, busy in cases] == ["working", "done", "warning"]
+
+
+def test_the_plot_shades_the_expected_range_and_leaves_it_open_if_the_limit_may_never_be_reached():
+    risk = filling_disk("db", 40)
+    assert risk_plot(risk).bands[-1].area == "M856 0H952V400H856Z"
+    assert "H1000V" in risk_plot(risk.updated({"latest": None})).bands[-1].area
+    assert risk_plot(risk.updated({"points": ()})).curves == ()
+
+
+async def test_the_dashboard_the_api_and_the_report_show_the_same_estimate_without_practice(team):
+    operations, now = team.commander.operations, datetime.now(UTC)
+    await ledgers.write(operations.database, *ledgers.incident("drill", 0, 7))
+    before = (await team.operator.get("/api/results?window=7d")).json()
+    async with operations.database.write() as unit:
+        for number, outcome in enumerate(["prevented"] * 2 + ["came_true"] * 3 + ["false_warning"]):
+            await add_outcome(unit.values, f"risk-{number}", outcome, now - timedelta(minutes=1))
+        await add_outcome(unit.values, "risk-old", "prevented", now - timedelta(days=60))
+
+    results = (await team.operator.get("/api/results?window=7d")).json()
+    assert [results["live"]["figures"][key]["value"] for key in ("prevented", "came_true")] == [2, 0.75]
+    assert results["practice"] == before["practice"]
+    pages = Pages(operations, None)
+    figure = next(each for each in (await pages.dashboard()).key_figures if each.key == "prevented")
+    assert (figure.label, figure.value, figure.practice) == ("Prevented (estimated)", "2", False)
+    assert "75%" in figure.note
+    tab = await pages.page(Address.of("/ops/automation", {"tab": "results"}))
+    assert [row.text for row in tab.figures] == ["3", "75%"]
+    report = await executive_report(operations.database, operations.results, period_of("7d", now))
+    assert "Outages prevented (estimated): **2**." in report.markdown
+    assert "3 of 4 warnings came true" in report.markdown
