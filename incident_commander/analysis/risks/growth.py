@@ -1,0 +1,166 @@
+"""Finds growth towards an upper limit that is steady, is still going on, and exceeds what the history has seen before.
+
+Windows of many lengths are each cut into six blocks. The peaks, the means or the troughs of the blocks must rise from
+each block to the next, which rules out steps and plateaus. They must also leave the range of the earlier blocks, which
+rules out the rising side of a sawtooth or a daily pattern. The thresholds were chosen on even seeds of `bench risks`.
+"""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+import numpy as np
+
+from ...domain.telemetry import FloatArray
+
+DAY = 86400.0
+LONGEST_HORIZON_SECONDS = 14 * DAY
+BLOCKS = 6
+_BLOCK_SECONDS = DAY * 2.0 ** (np.arange(3, -49, -1) / 3)
+_REACH, _LONG_REACH = 1.6, 3.0
+"""The horizon as a multiple of the window. The long one is for clear growth over days, or over the whole history."""
+_EVEN, _UNEVEN = 0.55, 0.1
+"""The smallest rise between two blocks as a share of the mean rise. It may be uneven if it far exceeds the noise."""
+_FAR = 6.0
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Growth:
+    """Growth that is expected to reach the limit.
+
+    Attributes:
+        times, values: The samples of the window, float64[n_points].
+        statistic: What grows in each block: `np.maximum` for peaks, `np.minimum` for troughs or `np.add` for means.
+        level: The current value from which the growth continues.
+        rate: The growth per second.
+    """
+
+    times: FloatArray
+    values: FloatArray
+    statistic: np.ufunc
+    block_seconds: float
+    level: float
+    rate: float
+    horizon_seconds: float
+
+
+def find_growth(times: FloatArray, values: FloatArray, limit: float) -> Growth | None:
+    """Return the growth that best supports a crossing, or None. The samples must be clean and sorted by time."""
+    if times.size < BLOCKS or values[-1] >= limit or _LONG_REACH * np.ptp(values) < limit - values.max():
+        return None
+    for index in restarts(values, limit):
+        # A cycle that ended at the limit does not show that the next one is safe, so the cycles are joined.
+        values = np.concatenate((values[: index + 1] - (values[index] - values[index + 1]), values[index + 1 :]))
+    found = list(_growths(times, values, limit, 0.0))
+    if not found and (adjusted := _without_daily_pattern(times, values)) is not None:
+        found = list(_growths(times, adjusted, limit, DAY))
+    soonest = min(((limit - each.level) / each.rate for each in found), default=0.0)
+    return next((each for each in found if (limit - each.level) / each.rate <= 1.3 * soonest), None)
+
+
+def scale_of(values: FloatArray, limit: float) -> float:
+    """Return the size of the resource. If the values count down to zero, it is the most that was ever left."""
+    return max(abs(limit), limit - float(values.min()))
+
+
+def restarts(values: FloatArray, limit: float) -> list[int]:
+    """Return the indices of the samples after which gradual growth reached the limit and collapsed."""
+    scale, steps = scale_of(values, limit), np.diff(values)
+    rise, drop, left = steps[:-1], -steps[1:], limit - values[1:-1]
+    ends = (left < 0.1 * scale) & (drop > 0.25 * scale) & (rise < drop / 3)
+    # The last sample before a restart can be up to one step below the limit.
+    if not ends.any() or left[ends].min() > 0.01 * scale + np.clip(np.median(steps), 0.0, 0.03 * scale):
+        return []
+    return [int(index) + 1 for index in np.flatnonzero(ends)]
+
+
+def _growths(times: FloatArray, values: FloatArray, limit: float, shortest_seconds: float) -> Iterator[Growth]:
+    """Yield the growth in each window that has one, beginning with the longest window."""
+    ages, recent = times[-1] - times[::-1], values[::-1]
+    whole = ages[-1] * (1 + 0.5 / ages.size) / BLOCKS
+    blocks = np.append(whole, _BLOCK_SECONDS[whole > _BLOCK_SECONDS])
+    counts = np.searchsorted(ages, blocks * BLOCKS)
+    highs, lows = np.maximum.accumulate(recent)[counts - 1], np.minimum.accumulate(recent)[counts - 1]
+    reaches = np.where((blocks == whole) | (blocks * BLOCKS >= 2 * DAY), _LONG_REACH, _REACH)
+    could_cross = 1.2 * reaches * (highs - lows) > limit - highs
+    screened = could_cross & (counts >= BLOCKS) & (blocks * BLOCKS >= shortest_seconds)
+    for block, reach, count in zip(blocks[screened], reaches[screened], counts[screened], strict=True):
+        starts = np.searchsorted(ages[:count], block * np.arange(BLOCKS + 1))
+        if not (starts[1:] > starts[:-1]).all():
+            continue
+        for statistic in (np.add, np.maximum, np.minimum):
+            curve = _reduce(statistic, recent[:count], starts[:-1])[::-1].tolist()
+            if sorted(set(curve)) == curve and (
+                growth := _growth(times, values, limit, statistic, curve, float(block), float(reach), int(count))
+            ):
+                yield growth
+                break
+
+
+def _growth(
+    times: FloatArray, values: FloatArray, limit: float, statistic: np.ufunc, curve: list[float], block: float,
+    reach: float, count: int,
+) -> Growth | None:  # fmt: skip
+    """Return the growth in the last `count` samples, whose blocks have the rising values `curve`, if it is a risk."""
+    rises, rise = np.diff(curve), curve[-1] - curve[0]
+    mean = rise / rises.size
+    if rises.min() < _UNEVEN * mean or rises.max() > 2.5 * mean or rise < 0.005 * scale_of(values, limit):
+        return None
+    earlier = _blocks(statistic, times[:-count], values[:-count], block)
+    is_long = earlier.size >= BLOCKS
+    climb = float((earlier - np.minimum.accumulate(earlier)).max()) if is_long else np.inf
+    if earlier.size and rise < 2 * climb:
+        swing, top = float(np.ptp(earlier)), float(earlier.max())
+        if curve[-1] < top + np.clip(0.4 * (limit - top), 0.15 * swing, 0.4 * swing):
+            return None
+    times, values = times[-count:], values[-count:]
+    falls, is_last = np.maximum.accumulate(values) - values, times > times[-1] - block
+    is_plain = rise > _FAR * min(climb, 2 * float(falls.max()))
+    if not is_plain and rises.min() < _EVEN * mean:
+        return None
+    if falls[-1] > 1.5 * falls[~is_last].max() + 0.5 * mean:
+        return None
+    level = float(values[is_last].max())
+    if level - values[times < times[0] + block].max() < 0.5 * rise:
+        level = curve[-1]
+    elif _has_stalled(times, falls):
+        return None
+    rate = float(rises[-3:].mean())
+    is_straight = is_plain or rises.min() > 0.8 * mean
+    horizon = min((reach if is_straight else _REACH) * BLOCKS * block, LONGEST_HORIZON_SECONDS)
+    slowing = min(1.0, float(rises[-2:].sum() / rises[:2].sum())) ** (1 / 3)
+    ahead = rate * float((slowing ** np.linspace(1.5, 1.5 + horizon / block, 16)).mean()) * horizon / block
+    if not level < limit <= level + ahead:
+        return None
+    return Growth(times, values, statistic, block, level, rate / block, horizon)
+
+
+def _has_stalled(times: FloatArray, falls: FloatArray) -> bool:
+    """Return whether the wait for a new peak is much longer than any earlier wait."""
+    peaks = times[falls == 0]
+    return peaks.size < 2 or bool(times[-1] - peaks[-1] > 2 * np.diff(peaks).max())
+
+
+def _blocks(statistic: np.ufunc, times: FloatArray, values: FloatArray, block: float) -> FloatArray:
+    """Return the statistic of each block that has samples, the oldest first."""
+    if not times.size:
+        return values
+    return _reduce(statistic, values, np.flatnonzero(np.diff((times[-1] - times) // block, prepend=-1.0)))
+
+
+def _reduce(statistic: np.ufunc, values: FloatArray, starts: np.typing.NDArray[np.intp]) -> FloatArray:
+    reduced: FloatArray = statistic.reduceat(values, starts)
+    return reduced / (np.append(starts[1:], values.size) - starts) if statistic is np.add else reduced
+
+
+def _without_daily_pattern(times: FloatArray, values: FloatArray) -> FloatArray | None:
+    """Return the daily peak that each sample implies, or None if there is no daily pattern."""
+    days = int((times[-1] - times[0]) / DAY)
+    if days < 4:
+        return None
+    hours = np.arange(48) * DAY / 48
+    table = np.interp(times[0] + DAY * np.arange(days)[:, None] + hours, times, values)
+    table -= table.mean(axis=1, keepdims=True)
+    profile = np.sort(table, axis=0)[days // 2]
+    if np.abs(table - profile).mean() >= 0.6 * np.abs(table).mean():
+        return None
+    return np.asarray(values + profile.max() - np.interp(times - times[0], hours, profile, period=DAY))

@@ -1,0 +1,134 @@
+from datetime import UTC, datetime, timedelta
+
+import numpy as np
+import pytest
+
+from incident_commander.analysis.risks import assess, has_crossed, headline, is_clear, risk_of_defect
+from incident_commander.domain.findings import Defect
+from incident_commander.domain.risk import Capacity
+from incident_commander.domain.telemetry import Change, MetricSeries
+
+NOW = datetime(2026, 3, 6, 12, tzinfo=UTC)
+HOURS = np.arange(337.0)
+DAY = 86400.0
+
+
+def capacity(values, *, step=3600.0, kind="disk", limit=100.0, unit="count", **others):
+    times = NOW.timestamp() - step * np.arange(len(values))[::-1]
+    return Capacity(MetricSeries("orders-db", "used", unit, times, np.array(values, float)), kind, limit, **others)
+
+
+def expiry(seconds_left):
+    return capacity(seconds_left, kind="expiry", limit=0.0, direction="below", unit="seconds")
+
+
+def noise(size, deviation=0.3):
+    return np.random.default_rng(0).normal(0, deviation, size)
+
+
+def hours_left(risk):
+    return (risk.expected_at - NOW) / timedelta(hours=1)
+
+
+def test_a_disk_that_has_filled_since_a_release_is_reported_with_that_release():
+    used = (71.6 + 1.2 * np.clip(HOURS - 264, 0, None)) * 1e9
+    release = Change(at=NOW - timedelta(hours=72), service="orders-db", kind="deploy", reference="v42", summary="v42")
+    unrelated = release.model_copy(update={"at": NOW - timedelta(hours=30), "reference": "v43"})
+    risk = assess(capacity(used, limit=200e9, unit="bytes"), NOW, [unrelated, release])
+    assert risk.what == "orders-db's disk will be full in 32 to 38 hours."
+    assert risk.evidence == "Usage has grown by 1.2 GB an hour since Tuesday's release (v42)."
+    assert risk.probability > 0.8
+    assert len(risk.points) == 60
+    assert risk.points[-1] == (NOW.timestamp(), used[-1])
+    assert headline(risk, NOW + timedelta(hours=33)).startswith("orders-db's disk will be full within ")
+    assert "at any moment" in headline(risk, NOW + timedelta(days=3))
+
+
+@pytest.mark.parametrize("flat", [0, 10, 200])
+@pytest.mark.parametrize("step", [2.0, 3600.0])
+def test_a_leak_is_reported_with_half_of_its_time_left_at_any_time_scale(flat, step):
+    used = np.concatenate((np.full(flat, 20.0), np.linspace(20, 58, 20))) + noise(flat + 20)
+    risk = assess(capacity(used, step=step), NOW)
+    assert (risk.expected_at - NOW).total_seconds() == pytest.approx(21 * step, rel=0.2)
+
+
+def test_credits_that_drain_are_reported():
+    risk = assess(capacity(np.minimum(100, 40 + 3 * HOURS[::-1]), kind="credits", limit=0.0, direction="below"), NOW)
+    assert hours_left(risk) == pytest.approx(40 / 3, rel=0.1)
+    assert risk.points[-1][1] == 40
+
+
+def test_minutes_of_history_do_not_support_a_forecast_of_days():
+    assert assess(capacity(50 + 0.01 * np.arange(40), step=15.0), NOW) is None
+
+
+@pytest.mark.parametrize(
+    "course",
+    [
+        pytest.param(lambda hours: 30 + 60 * (hours % 24) / 24, id="daily rotation"),
+        pytest.param(lambda hours: 30 + 60 * (hours % 168) / 168, id="weekly rotation"),
+        pytest.param(lambda hours: 60 + 30 * np.sin(hours * np.pi / 12), id="daily pattern"),
+        pytest.param(lambda hours: 40 + 50 * (hours > 350), id="step"),
+        pytest.param(lambda hours: 98 + 0 * hours, id="full cache"),
+        pytest.param(lambda hours: 85 - 60 * np.exp(-np.clip(hours - 336, 0, None) / 12), id="plateau"),
+    ],
+)
+def test_harmless_patterns_stay_quiet(course):
+    used = course(np.arange(505.0)) + noise(505)
+    assert not any(assess(capacity(used[start : start + 337]), NOW) for start in range(0, 168, 5))
+
+
+def test_an_elastic_resource_is_not_a_risk():
+    assert assess(capacity(HOURS / 4), NOW) is not None
+    assert assess(capacity(HOURS / 4, is_elastic=True), NOW) is None
+
+
+def test_a_sawtooth_whose_peaks_or_troughs_climb_is_a_risk():
+    tooth, floor = HOURS % 12 / 12, 10 + HOURS / 6
+    assert assess(capacity(10 + (floor + 15) * tooth), NOW) is not None
+    assert assess(capacity(floor + (90 - floor) * tooth), NOW) is not None
+
+
+def test_a_leak_that_has_hit_its_limit_and_restarted_is_a_risk_until_it_stops():
+    used = 30 + 70 * (HOURS % 80) / 80
+    risk = assess(capacity(used, kind="memory"), NOW)
+    assert hours_left(risk) == pytest.approx(64, rel=0.15)
+    assert "already reached the limit" in risk.evidence
+    assert has_crossed(capacity(used), NOW - timedelta(hours=20))
+    assert not has_crossed(capacity(used), NOW - timedelta(hours=10))
+    assert assess(capacity(np.where(HOURS < 320, used, 30)), NOW) is None
+
+
+def test_an_expiry_is_reported_two_weeks_ahead():
+    assert assess(expiry([15 * DAY]), NOW) is None
+    assert assess(expiry([13 * DAY]), NOW).what == "orders-db's certificate will expire in 13 days."
+    assert has_crossed(expiry([1800, -1800]), NOW - timedelta(hours=2))
+
+
+def test_a_certificate_that_is_renewed_automatically_is_reported_only_when_renewal_is_overdue():
+    renewed = 3600 * (72 - HOURS[:-1] % 48)
+    assert assess(expiry(renewed), NOW) is None
+    assert "overdue" in assess(expiry([*renewed, *(3600 * np.arange(24, 14, -1))]), NOW).evidence
+
+
+@pytest.mark.parametrize(
+    ("after", "expected"),
+    [([30] * 3, None), ([30] * 8, True), ([80] * 8, True), (list(range(60, 76, 2)), False), ([100] * 8, False)],
+)
+def test_a_fix_is_judged_by_the_data_since_the_fix(after, expected):
+    since = NOW - timedelta(hours=len(after))
+    assert is_clear(capacity([*range(20, 82, 2), *after]), since, NOW) is expected
+
+
+@pytest.mark.parametrize("values", [[], [1.0], [np.nan] * 30, [0.0] * 30, [np.inf, 1.0, 2.0], [100.0] * 30])
+def test_a_history_without_usable_growth_is_not_a_risk(values):
+    assert assess(capacity(values), NOW) is None
+    assert has_crossed(capacity(values), NOW - timedelta(days=1)) is (100.0 in values)
+
+
+def test_a_defect_keeps_its_identity_and_its_words():
+    defect = Defect(
+        service="cart", fault="bad_deploy", check="probe", object="Pod a/b", what="It fails.", fix="Fix it.", since=NOW
+    )
+    risk, later = (risk_of_defect(defect, "cluster", NOW + timedelta(hours=each)) for each in (0, 1))
+    assert (risk.id, headline(risk, later.at), risk.advice) == (later.id, "It fails.", "Fix it.")
