@@ -75,6 +75,14 @@ def with_care_for_data(permitted: Authorisation, spec: ActionSpec, action: Actio
     return permitted.updated({"decision": "needs_approval", "reason": reason})
 
 
+def with_care_for_risks(permitted: Authorisation, incident: Incident, names_risks: bool) -> Authorisation:
+    """Require approval for the fix of a risk, unless a rule of the policy names risks."""
+    if incident.risk is None or names_risks or permitted.decision != "allow":
+        return permitted.updated({"names_risks": names_risks})
+    reason = "Nothing has failed yet, and no rule of the policy names risks, so a person must approve."
+    return permitted.updated({"decision": "needs_approval", "reason": reason})
+
+
 def remembered_since(catalogue: Catalogue, now: datetime) -> datetime:
     """Return the start of the period in which actions from other incidents count towards the rate limits."""
     longest = max(spec.cool_down_seconds for spec in catalogue.actions.values())

@@ -11,6 +11,7 @@ from ..domain.base import ServiceName, Value
 from ..domain.files.toml import TomlFile, explained
 from ..domain.findings import Cure, FaultKind, Remediation
 from ..domain.plan import Action, ActionName, Argument, Plan
+from ..domain.risk import RiskKind
 from ..domain.telemetry import ServiceKind
 from ..domain.texts.wording import ACTIONS_FILE
 
@@ -137,6 +138,7 @@ class ActionSpec(Value):
         addresses: The kinds of fault that the action can fix. If empty, the action is never proposed, and only a person
             can request it.
         reversible: Whether `Catalogue.undo` returns an action that restores the previous state.
+        prevents: The kinds of risk that the action removes ahead of time.
         effects: The changes expected at the target afterwards.
         cool_down_seconds: The minimum time between two runs of the action on the same target.
         max_per_hour: How many times the action may run on the same target within any hour. An undo does not count.
@@ -160,6 +162,7 @@ class ActionSpec(Value):
     summary: str
     remediation: Remediation | None = None
     addresses: tuple[FaultKind, ...]
+    prevents: tuple[RiskKind, ...] = ()
     target_kinds: tuple[ServiceKind, ...] = Field(min_length=1)
     arguments: dict[str, ArgumentSpec] = {}
     reversible: bool

@@ -35,6 +35,7 @@ from .authority import (
     missing_approval,
     remembered_since,
     with_care_for_data,
+    with_care_for_risks,
     with_disagreement,
     within_rates,
 )
@@ -251,6 +252,7 @@ class Gate:
         permitted = with_care_for_data(permitted, self._catalogue[plan.action.name], plan.action, kind)
         standing = await entry.standing(plan.action.name, incident.traits.world)
         permitted = authorised(permitted, plan, incident, standing, self._catalogue)
+        permitted = with_care_for_risks(permitted, incident, by_policy.names_risks)
         return with_disagreement(permitted, await entry.model_opinion(incident))
 
     async def _run(self, executor: Executor, action: Action, idempotency_key: str) -> Receipt:

@@ -69,7 +69,8 @@ class FilePolicy(Value):
         exceeded = self.limits.exceeded(incident, action, circumstances)
         if exceeded:
             return _denied("limits", exceeded)
-        return self._granted(incident, action, strictest, speaking, notices)
+        granted = self._granted(incident, action, strictest, speaking, notices)
+        return granted.updated({"names_risks": any(rule.risks and speaks for rule, speaks in spoken)})
 
     def _unspoken(self, action: Action, unsure: list[Rule]) -> Authorisation:
         unknown = (

@@ -34,6 +34,8 @@ class Rule(Value):
         services: The names of targets. `*` and `?` are wildcards.
         kinds, tiers: The kinds and tiers of targets. Both are unknown if the target is not in the topology.
         verdicts: The diagnosis verdicts that the rule matches.
+        risks: If true, the rule matches only fixes of risks, and they start by themselves. Other rules match these
+            fixes too, but cannot allow them without approval.
         hours: The hours in which the rule applies. By default it always applies.
         approvers: The people who may approve. If None, the file's default approvers apply. If the file has no default
             approvers, any operator may approve.
@@ -52,6 +54,7 @@ class Rule(Value):
     kinds: tuple[ServiceKind, ...] | None = None
     tiers: tuple[int, ...] | None = None
     verdicts: tuple[Literal["confirmed", "likely"], ...] | None = None
+    risks: bool = False
     hours: HoursList | None = None
     approvers: tuple[str, ...] | None = Field(default=None, min_length=1)
     max_uses_per_incident: int | None = Field(default=None, ge=1)
@@ -71,6 +74,7 @@ class Rule(Value):
             and action.name in self.actions
             and any(fnmatchcase(name, pattern) for name in names for pattern in self.services)
             and (self.verdicts is None or incident.verdict in self.verdicts)
+            and (not self.risks or incident.risk is not None)
             and (self.hours is None or any(circumstances.now in hours for hours in self.hours))
         ):
             return False

@@ -4,11 +4,12 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from ..domain.alert import Alert
-from ..domain.findings import Diagnosis, Impact
+from ..domain.findings import Defect, Diagnosis, Impact
 from ..domain.incident import Incident
 from ..domain.memory import NOTHING_RECALLED, Recalled, Witness
 from ..domain.plugins import PluginChoice
 from ..domain.policy import Notice
+from ..domain.risk import Capacity
 from ..domain.telemetry import Observations
 
 
@@ -27,6 +28,7 @@ class Case:
         weights: The (rule, weight) pairs that this installation has learned. Other rules use their default weights.
         plugins: The plugins whose evidence rules are used. If None, only the built-in rules are used.
         earlier: The incident's previous diagnosis, if its alerts have fired without a break since then.
+        at_risk: For the fix of a risk, the resource or defect as its source reports it now. None if it reports neither.
     """
 
     incident: Incident
@@ -40,3 +42,4 @@ class Case:
     weights: tuple[tuple[str, float], ...] = ()
     plugins: PluginChoice | None = None
     earlier: Diagnosis | None = None
+    at_risk: Capacity | Defect | None = None

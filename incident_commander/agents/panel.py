@@ -9,7 +9,7 @@ from ..domain.ballot import VOTERS, Judgement, Voter
 from ..domain.findings import Evidence
 from ..domain.memory import NOTHING_RECALLED
 from ..domain.plan import Plan
-from . import communication, detection, diagnosis, prediction, resolution
+from . import communication, detection, diagnosis, prediction, resolution, risk_opinions
 from .case import Case
 from .sharing import Reading, reconsider
 
@@ -42,7 +42,7 @@ def votes(case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence] | No
     Args:
         shared: All observations cited in the previous round, or None in the first round.
     """
-    if shared is None:
+    if shared is None or case.incident.risk:
         return tuple(_cast(voter, case, plans) for voter in VOTERS)
     first = _readings(case, plans)
     others = first if case.recalled == NOTHING_RECALLED else _readings(_without_memory(case), plans)
@@ -54,7 +54,7 @@ def vote(voter: Voter, case: Case, plans: tuple[Plan, ...], shared: Collection[E
 
     In later rounds, the agent also runs the other agents' methods on its own case instead of trusting their results.
     """
-    if shared is None:
+    if shared is None or case.incident.risk:  # the fix of a risk can wait, so no agent withdraws an objection
         return _cast(voter, case, plans)
     own = case if voter in REMEMBERING else _without_memory(case)
     return _recast(voter, plans, _readings(own, plans), shared)
@@ -78,6 +78,8 @@ def _judged(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
 
 def _found(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
     """Return an agent's judgement and all the evidence that the agent found."""
+    if case.incident.risk is not None:
+        return risk_opinions.judge(voter, case.incident.risk, case, plans)
     match voter:
         case "detection":
             detected = detection.examine(case)

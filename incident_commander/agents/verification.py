@@ -109,6 +109,16 @@ def checks_for_cure(
     return (*checks, *guards) if checks and (guards or spec.approval_only or not spec.reversible) else ()
 
 
+def guards_for_risk(target: ServiceName, observations: Observations) -> tuple[Check, ...]:
+    """Define the safety checks for the fix of a risk, whose target may have no request metrics."""
+    if guards := _guards(target, observations):
+        return guards
+    if workload := running(observations.clusters, target):
+        return (workload_guard(target, workload, GUARD_SECONDS, HOLD_SECONDS),)
+    counts = (each for each in observations.metrics if (each.service, each.metric) == (target, "instances"))
+    return tuple(_guard(each, "above", now) for each in counts if (now := value_now(each, observations.window.end)))
+
+
 def _promises(
     services: tuple[ServiceName, ...], spec: ActionSpec, deviations: Sequence[Deviation], observations: Observations
 ) -> list[Check]:
@@ -207,6 +217,7 @@ def judge_checks(
     now: datetime,
     blind: str = "",
     clusters: Sequence[ClusterState] = (),
+    of_risk: CheckOutcome | None = None,
 ) -> tuple[CheckOutcome | None, ...]:
     """Evaluate each check against the samples since the action completed. The result is None for an undecided check.
 
@@ -220,6 +231,7 @@ def judge_checks(
     Args:
         blind: The reason why metrics or clusters cannot be read, or an empty string if they can.
         clusters: The current state of the clusters, which decides the checks of workloads.
+        of_risk: The outcome of the check that a risk is gone, once it is decided.
     """
     by_name = {(each.service, each.metric): each for each in series}
     watches = [
@@ -228,7 +240,7 @@ def judge_checks(
         else _Watch(each, by_name.get((each.check.service, each.check.metric)), action_completed_at, now, blind)
         for each in registered
     ]
-    promises = [watch.promise() for watch in watches if not watch.check.guard]
+    promises = [of_risk if watch.check.risk else watch.promise() for watch in watches if not watch.check.guard]
     waiting = any(outcome is None for outcome in promises)
     proven = iter(promises)
     return tuple(watch.guard(waiting) if watch.check.guard else next(proven) for watch in watches)

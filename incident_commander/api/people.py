@@ -84,6 +84,12 @@ def people_router(services: ApiServices) -> APIRouter:
         asked = await read_as(requests.OrderAsked, request)
         return await services.operations.orders.give(IncidentId(incident_id), operator.name, asked)
 
+    @router.post("/api/risks/{risk_id}/fix", status_code=202, tags=["risks"], summary="Start the fix of a risk")
+    async def fix(risk_id: str, operator: Acting) -> Incident:
+        """Start the offered fix and return its record. The vote, the policy, approval and verification apply."""
+        started = await services.operations.fix_ahead.start(risk_id, operator.name)
+        return (await load_record(database, started)).incident
+
     @router.get("/api/silences", summary="List the active and scheduled silences for your services")
     async def listed(request: Request) -> Silences:
         async with database.read() as unit:

@@ -11,6 +11,7 @@ from ..domain.alert import URGENT
 from ..domain.base import Digest, IncidentId, JsonObject, RunId
 from ..domain.findings import Prediction, PredictionOutcome
 from ..domain.impact import Assessment, Costs, Range
+from ..domain.incident import FIX_PREFIX
 from ..domain.reason_codes import coded_reason
 from ..domain.record import Comparison
 from ..domain.times import is_response, seconds_between, start_of
@@ -157,7 +158,7 @@ class History:
     def add(self, event: Milestone) -> None:
         """Update the history with the next ledger event."""
         self.last_at = event.recorded_at
-        if event.kind == "incident.opened":
+        if event.kind == "incident.opened" and not event.incident_id.startswith(FIX_PREFIX):
             self.incidents[event.incident_id] = _opened(event)
         elif event.kind == "costs.set":
             self.costs.append((event.occurred_at, Costs.model_validate(event.payload)))

@@ -18,6 +18,7 @@ from ..practice.demo import Demos
 from ..reasoning.services import configured, endpoint_state
 from ..replay.stored_votes import StoredVotes
 from ..response.approvals import Approvals
+from ..response.fix_ahead import FixAhead
 from ..response.manual import ManualControl
 from ..response.people.action_items import ActionItems
 from ..response.people.assignees import Assignees
@@ -66,6 +67,7 @@ def build_operations(
         manual=manual,
         assignees=Assignees(database, lambda: routing.file.people if routing.file else ()),
         orders=Orders(database, environments, base.catalogue, stages.gate, lifecycle.answer_approval),
+        fix_ahead=FixAhead(database, environments, base.catalogue, stages.gate),
         action_items=ActionItems(database, tracker_of(settings), base.page),
         stored_votes=StoredVotes(stages, environments, base.judges),
         faults=stages.faults,

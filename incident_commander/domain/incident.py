@@ -8,7 +8,8 @@ from pydantic import Field
 from .alert import AlertSource, Severity
 from .base import IncidentId, RunId, ServiceName, UtcDatetime, Value
 from .findings import Verdict
-from .traits import Traits, traits_of
+from .risk import Risk
+from .traits import FIX_AHEAD, Traits, traits_of
 
 IncidentStatus = Literal["open", "awaiting_approval", "resolved", "escalated", "closed"]
 ClockKind = Literal["wall", "simulated"]
@@ -34,6 +35,9 @@ TEST_SOURCE = "setup_test"
 """The source of the test alerts that the Setup page sends. An incident with only test alerts is excluded from
 statistics and from incident memory.
 """
+
+FIX_PREFIX = "fix-"
+"""The start of the ID of a record that fixes a risk. Lists, figures and paging leave these records out."""
 
 STAGES: tuple[Stage, ...] = (
     "detect", "diagnose", "predict", "propose", "deliberate", "authorise", "execute", "verify", "communicate", "learn",
@@ -64,6 +68,7 @@ class Incident(Value):
             automatically.
         public: Whether /transparency lists the incident for visitors who are not signed in.
         former_services: The services under the names that earlier versions gave them, or None if no name has changed.
+        risk: Set if this is not an incident, but the record of a fix ahead of time. Such a record has no alerts.
     """
 
     id: IncidentId
@@ -91,6 +96,7 @@ class Incident(Value):
     silenced_until: UtcDatetime | None = None
     fixed_by_hand: bool = False
     former_services: tuple[ServiceName, ...] | None = Field(default=None, exclude_if=lambda names: names is None)
+    risk: Risk | None = Field(default=None, exclude_if=lambda risk: risk is None)
 
     @property
     def established_services(self) -> tuple[ServiceName, ...]:
@@ -100,7 +106,7 @@ class Incident(Value):
     @property
     def traits(self) -> Traits:
         """The traits of the environment, live or practice, in which the incident happened."""
-        return traits_of(self.practice_run)
+        return FIX_AHEAD if self.risk else traits_of(self.practice_run)
 
     def names_of(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """Return a service's name, followed by the former names that it may have had in this incident."""

@@ -71,6 +71,8 @@ class Check(Value):
         workload: Set if the check reads a Kubernetes cluster instead of a metric. A guard then requires `threshold`
             ready replicas. Any other check requires all replicas to be ready and up to date, with no restart for
             `hold_seconds`.
+        risk: Set if the check is that a risk is gone. `forecast` requires that the forecast no longer crosses
+            `threshold`, and `defect` that the check named by `metric` no longer finds the defect.
     """
 
     service: ServiceName
@@ -83,6 +85,7 @@ class Check(Value):
     alert: str = Field(default="", exclude_if=lambda text: not text)
     unit: str = Field(default="", exclude_if=lambda text: not text)
     workload: WatchedWorkload | None = Field(default=None, exclude_if=lambda workload: workload is None)
+    risk: Literal["", "forecast", "defect"] = Field(default="", exclude_if=lambda kind: not kind)
 
 
 class Registered(Value):
@@ -182,6 +185,7 @@ class Authorisation(Value):
             defines an `undo` action.
         disagreement: The key of a model's conclusion that disagrees with the diagnosis, or an empty string. An approval
             counts only if it was given despite this conclusion.
+        names_risks: Whether a matching rule of the policy is about the fixes of risks.
     """
 
     decision: Literal["allow", "deny", "needs_approval"]
@@ -191,6 +195,7 @@ class Authorisation(Value):
     trust: TrustLevel | None = None
     irreversible: bool = Field(default=False, exclude_if=lambda irreversible: not irreversible)
     disagreement: str = Field(default="", exclude_if=lambda key: not key)
+    names_risks: bool = Field(default=False, exclude_if=lambda names: not names)
 
 
 class ApprovalRequest(Value):

@@ -4,7 +4,7 @@ Code whose behaviour differs between environments should check the specific trai
 check whether an incident is a practice incident.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal
 
 from .base import RunId
@@ -73,6 +73,8 @@ PRACTICE = Traits(
     may_use_models=False,
     always_votes=True,
 )
+FIX_AHEAD = replace(LIVE, staffed=False, followed_up=False, learns=False, priced=False, may_use_models=False)
+"""The traits of the record of a risk's fix, which acts on the live environment but is not an incident."""
 
 
 def traits_of(run: RunId | None) -> Traits:

@@ -199,6 +199,8 @@ async def _keep_silenced(unit: Unit, context: Context, incident: Incident, until
 
 async def _real(unit: Unit, incident_id: IncidentId) -> Incident:
     incident = await unit.incidents.get(incident_id)
+    if incident.risk is not None:
+        raise CannotRegroup(f"{incident_id!r} is the fix of a risk, which has no alerts; choose an incident")
     if not incident.traits.staffed:
         raise CannotRegroup(f"incident {incident_id!r} belongs to a practice run, whose alerts cannot be regrouped")
     return incident

@@ -93,7 +93,7 @@ class Approvals:
     async def pending(self) -> tuple[PendingApproval, ...]:
         """Return all waiting approval requests, oldest first."""
         async with self._database.read() as unit:
-            waiting = await unit.incidents.page(limit=MOST_PENDING, statuses=("awaiting_approval",))
+            waiting = await unit.incidents.page(limit=MOST_PENDING, statuses=("awaiting_approval",), with_fixes=True)
             found = [await self._pending(unit, incident) for incident in reversed(waiting)]
         return tuple(each for each in found if each is not None)
 

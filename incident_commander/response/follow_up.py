@@ -259,10 +259,11 @@ class FollowUp:
     async def _follow(self, incident_id: IncidentId, now: datetime) -> None:
         async with self._database.read() as unit:
             incident = await unit.incidents.find(incident_id)
-            if incident is None or not incident.traits.followed_up:
+            if incident is None or not (incident.traits.followed_up or incident.risk):
                 return
             newest = await _newest(unit, incident_id)
-            due = await _why_again(unit, incident, newest, now, self._longest) if newest.finished else None
+            may_repeat = newest.finished and incident.traits.followed_up
+            due = await _why_again(unit, incident, newest, now, self._longest) if may_repeat else None
         if not newest.finished:
             await self._ensure(incident_id, newest.round)
         elif due is None:

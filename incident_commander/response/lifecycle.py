@@ -15,7 +15,7 @@ from opentelemetry.trace import NoOpTracer, Tracer
 from pydantic import TypeAdapter
 
 from ..domain.base import Digest, IncidentId, RunId
-from ..domain.incident import Stage
+from ..domain.incident import FIX_PREFIX, Stage
 from ..domain.plan import ApprovalAnswer
 from ..domain.ports import Environments
 from ..domain.practice import WAS_RESET
@@ -25,6 +25,7 @@ from ..store import Database
 from ..store.upkeep.outage import despite_outages
 from .ending import RESPONSE_FAILED
 from .follow_up import is_due
+from .risk_stages import RiskStages, why_settled
 from .stage_context import Next, StageContext, load_record, open_context
 from .stages import MOST_ROUNDS, Stages
 from .workflows.engine import Engine
@@ -203,13 +204,14 @@ class Lifecycle:
 
     async def investigate(self, incident_id: IncidentId, first_round: int) -> None:
         """Run the stages of one investigation in order. This is the body of its workflow."""
-        last_update: StageWork = self._stages.communicate
+        stages = self._stages_of(incident_id)
+        last_update: StageWork = stages.communicate
         try:
             await self._decide_and_act(incident_id, first_round)
         except dbos_error.DBOSMaxStepRetriesExceeded as error:
             log.error("incident=<%s>, error=<%s> | response failed, escalating to a person", incident_id, error)
-            last_update = partial(self._stages.give_up, reason=_why(error))
-        last: tuple[tuple[Stage, StageWork], ...] = (("communicate", last_update), ("learn", self._stages.learn))
+            last_update = partial(stages.give_up, reason=_why(error))
+        last: tuple[tuple[Stage, StageWork], ...] = (("communicate", last_update), ("learn", stages.learn))
         for stage, work in last:
             try:
                 following = await self._step(incident_id, stage, work, first_round)
@@ -220,8 +222,11 @@ class Lifecycle:
             if following == "stop":
                 return
 
+    def _stages_of(self, incident_id: IncidentId) -> Stages:
+        return RiskStages.of(self._stages) if incident_id.startswith(FIX_PREFIX) else self._stages
+
     async def _decide_and_act(self, incident_id: IncidentId, first_round: int) -> None:
-        stages = self._stages
+        stages = self._stages_of(incident_id)
         before: tuple[tuple[Stage, StageWork], ...] = (
             ("detect", stages.detect),
             ("diagnose", stages.diagnose),
@@ -241,14 +246,15 @@ class Lifecycle:
 
     async def _decide(self, incident_id: IncidentId, first_round: int) -> bool:
         """Run rounds of voting. Return True once a certified plan may run, or False if there is nothing to do."""
+        stages = self._stages_of(incident_id)
         for round in range(first_round, first_round + MOST_ROUNDS):
-            following = await self._step(incident_id, "deliberate", self._stages.deliberate, round)
+            following = await self._step(incident_id, "deliberate", stages.deliberate, round)
             if following == "go_on":
-                following = await self._step(incident_id, "authorise", self._stages.authorise, round)
+                following = await self._step(incident_id, "authorise", stages.authorise, round)
             if following == "ask":
                 self._end_turn(incident_id, first_round)
                 answer = await self._await_answer(incident_id, round)
-                work = partial(self._stages.answered, answer=answer)
+                work = partial(stages.answered, answer=answer)
                 following = await self._step(incident_id, "authorise", work, round, part="/answered")
             if following != "again":
                 return following == "go_on"
@@ -304,7 +310,7 @@ class Lifecycle:
         if record.request is None or record.request.expires_at <= datetime.now(UTC):
             return f"Nobody answered within {duration(self._stages.approval_wait.total_seconds())}."
         if not record.incident.traits.followed_up:
-            return ""
+            return await why_settled(self._database, record.incident)
         if order := record.waiting_order(datetime.now(UTC)):
             return f"{order.by} ordered a different action."
         async with self._database.read() as unit:

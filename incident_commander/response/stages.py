@@ -47,6 +47,7 @@ from .observe import NO_TELEMETRY, has_telemetry, observe, wave_began
 from .people.hints import with_hints
 from .people.orders import order_refusal
 from .quarantine import Quarantine
+from .risk_checks import risk_case
 from .same_cause import SameCause
 from .snapshots import extend_snapshot, renew_snapshot, take_snapshot
 from .stage_context import Next, StageContext
@@ -234,7 +235,7 @@ class Stages:
             decided = await self.gate.decide(context.incident, plan, context.environment, ordered=True)
             await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
             return await _escalate(context, why) if (why := order_refusal(decided, proof)) else "go_on"
-        if refused := refusal(plan, context.findings.diagnosis, context.record):
+        if refused := self._refusal(context, plan):
             return await _escalate(context, refused)
         if held_back := await self._held_back(context):
             return await _escalate(context, *held_back)
@@ -320,13 +321,15 @@ class Stages:
             (plan, certificate), key = _decided(context), f"{receipt.idempotency_key}/undo"
             # Before the rollback, which may take long: no other action of this class may run meanwhile.
             lost = ""
-            if not isinstance(certificate, Order):
+            if not isinstance(certificate, Order) and context.incident.risk is None:
                 lost = await self.trust.failed(
                     context.incident, plan, (f"The action failed in {context.incident.id}. {unproven}")
                 )
             undone = await roll_back(context, self.gate, plan, certificate, key, unproven)
             told = " ".join(part for part in (unproven, undone.said, lost) if part)
             await context.set_status("escalated", told)
+        elif context.incident.risk is not None:
+            await context.set_status("resolved", "The fix worked. The risk is gone, and no safety check failed.")
         elif await alerts_clear(context, self.expire):
             reason = "The fix worked. Its checks passed, and all alerts have cleared."
             await context.set_status("resolved", reason, when_clear=True)
@@ -405,6 +408,9 @@ class Stages:
             await context.flush()
             await models.run(context.record, case, found, context.environment)
 
+    def _refusal(self, context: StageContext, plan: Plan) -> str:
+        return refusal(plan, context.findings.diagnosis, context.record)
+
     async def _skips_vote(self, context: StageContext) -> bool:
         """Return whether the incident has no telemetry, so that the agents could only abstain.
 
@@ -461,6 +467,8 @@ class Stages:
     async def case_at(self, record: IncidentRecord, environment: Environment, now: datetime) -> Case:
         """Return the case, which is the data that the agents see about an incident, as of `now`."""
         incident, found = record.incident, record.newest_investigation
+        if incident.risk is not None:
+            return await risk_case(incident, incident.risk, environment, now)
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
         observations, impact = await observe(environment, wave_began(incident, alerts), now, alerts)

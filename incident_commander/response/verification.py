@@ -16,6 +16,7 @@ from ..domain.telemetry import Gap, Incomplete, MetricSeries, Window
 from ..domain.texts.wording import as_sentence, check_subject
 from .alert_signals import signal_again
 from .observe import LOOKBACK
+from .risk_checks import judge_risk
 from .stage_context import StageContext
 
 T = TypeVar("T")
@@ -50,11 +51,12 @@ async def register_checks(context: StageContext, plan: Plan) -> str:
     registered = verification.at_action(plan.checks, series, now, clusters)
     if all(each.check.guard for each in registered):
         return "No check could show whether the action works."
-    unseen = next((each.check for each in registered if each.before is None), None)
+    unseen = next((each.check for each in registered if each.before is None and not each.check.risk), None)
     if unseen is not None:
         missing = f"{check_subject(unseen)} has no recent data, so the result could not be checked."
         return f"{missing} {as_sentence(gap)}".rstrip()
-    if await asyncio.to_thread(verification.kept_already, plan.checks, series, now, clusters):
+    is_risk = context.incident.risk is not None
+    if not is_risk and await asyncio.to_thread(verification.kept_already, plan.checks, series, now, clusters):
         promised = next(each.check for each in registered if not each.check.guard)
         return f"{check_subject(promised)} has already recovered."
     await context.note(
@@ -100,8 +102,11 @@ async def watch_checks(context: StageContext, receipt: Receipt) -> tuple[CheckOu
         else:
             series, clusters, gap = (), (), "the clock was set back"
             now = receipt.completed_at + timedelta(days=1)  # past every deadline
+        of_risk = decided.get(0) or await judge_risk(context, checks[0], receipt, now) if checks[0].risk else None
         start = time.perf_counter()
-        judge = partial(verification.judge_checks, registered, series, receipt.completed_at, now, gap, clusters)
+        judge = partial(
+            verification.judge_checks, registered, series, receipt.completed_at, now, gap, clusters, of_risk
+        )
         judged = await asyncio.to_thread(judge) if clusters else judge()  # a large cluster takes seconds
         computing += time.perf_counter() - start
         points = sum(len(each.values) for each in series)
@@ -122,7 +127,8 @@ async def watch_checks(context: StageContext, receipt: Receipt) -> tuple[CheckOu
             await context.note("agent.ran", "verification", run)
             return tuple(decided.values())
         await context.flush()
-        await clock.advance_to(now + POLL)
+        # A forecast may need an hour of data, and its source may charge for each query.
+        await clock.advance_to(now + (max(POLL, (now - receipt.completed_at) / 10) if checks[0].risk else POLL))
 
 
 async def alerts_clear(context: StageContext, expire: Callable[[], Awaitable[None]]) -> bool:

@@ -9,6 +9,7 @@ from sqlmodel import col
 from ..domain.alert import Severity
 from ..domain.base import IncidentId
 from ..domain.event import EventKind
+from .incident_list import NOT_A_FIX
 from .repository import Repository
 from .tables import EventRow, IncidentRow
 
@@ -84,7 +85,7 @@ class Backlog(Repository):
     async def without_postmortem(self) -> list[IncidentId]:
         """Return the ended real incidents that have no postmortem, or whose postmortem predates their end."""
         ended = col(IncidentRow.ended_at).is_not(None)
-        return await self._real(ended, _newest("incident.status_changed") > _newest("postmortem.written"))
+        return await self._real(ended, NOT_A_FIX, _newest("incident.status_changed") > _newest("postmortem.written"))
 
     async def only_analysed(self, incidents: Collection[IncidentId]) -> set[IncidentId]:
         """Filter the incidents to real ones that have never had an approval request, an order or an action."""

@@ -23,7 +23,7 @@ from sqlalchemy import (
 
 from ..domain.alert import SEVERITIES, URGENT
 from ..domain.base import IncidentId
-from ..domain.incident import Incident
+from ..domain.incident import FIX_PREFIX, Incident
 from .repository import Repository
 from .search.finding import matching
 from .sqlite import SCANS
@@ -38,6 +38,8 @@ FORMER = "\x1f"
 
 _INCIDENT = IncidentRow.metadata.tables["incidents"].c
 _NOTIFIED = IncidentRow.metadata.tables["notified"].c
+NOT_A_FIX = ~_INCIDENT.id.startswith(FIX_PREFIX)
+"""The SQL condition that a row is an incident, and not the record of a risk's fix."""
 _OPEN = _INCIDENT.ended_at.is_(None)
 _SEVERITY = case({name: rank for rank, name in enumerate(SEVERITIES)}, value=_INCIDENT.severity)
 _ASKS = _INCIDENT.status == "awaiting_approval"
@@ -207,6 +209,7 @@ def _literals(incidents: frozenset[IncidentId]) -> BindParameter[list[IncidentId
 def _filtered(filters: Filters) -> Iterator[ColumnElement[bool]]:
     # For IS NOT NULL, SQLite would not use the index.
     yield _INCIDENT.practice_run >= "" if filters.practice else _INCIDENT.practice_run.is_(None)
+    yield NOT_A_FIX
     if filters.severity:
         yield _INCIDENT.severity == filters.severity
     if filters.service:

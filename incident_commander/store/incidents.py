@@ -11,7 +11,7 @@ from ..domain.base import IncidentId, RunId
 from ..domain.incident import TEST_SOURCE, Incident, IncidentStatus
 from ..domain.telemetry import Window
 from .dialect import insert_all
-from .incident_list import of_services, scanned, services_column
+from .incident_list import NOT_A_FIX, of_services, scanned, services_column
 from .search.finding import matching
 from .search.words import folded
 from .sqlite import SCANS
@@ -154,7 +154,7 @@ class Incidents:
 
     async def all(self) -> tuple[Incident, ...]:
         """Return every incident, oldest first."""
-        query = _DOCUMENTS.order_by(col(IncidentRow.recorded_at), col(IncidentRow.id))
+        query = _DOCUMENTS.where(NOT_A_FIX).order_by(col(IncidentRow.recorded_at), col(IncidentRow.id))
         return await self._read(query)
 
     async def page(
@@ -167,6 +167,7 @@ class Incidents:
         practice_run: RunId | None = None,
         within: Sequence[str] | None = None,
         search: str = "",
+        with_fixes: bool = False,
     ) -> tuple[Incident, ...]:
         """Return a page of incidents, most recently recorded first.
 
@@ -176,8 +177,9 @@ class Incidents:
             practice_run: Include only the incidents of this run.
             within: Include only the incidents with one of these services. None includes all.
             search: Include only the incidents that match this text, using the same search as the incident list.
+            with_fixes: Also include the records of the fixes of risks.
         """
-        query = _DOCUMENTS.where(*_filters(statuses, practice, practice_run), of_services(within))
+        query = _DOCUMENTS.where(*_filters(statuses, practice, practice_run, with_fixes), of_services(within))
         query = query.order_by(col(IncidentRow.recorded_at).desc(), col(IncidentRow.id)).limit(limit).offset(offset)
         return await self._read(scanned(query.where(await self._matching(search))) if search else query)
 
@@ -235,9 +237,9 @@ def _columns(incident: Incident) -> dict[str, object]:
 
 
 def _filters(
-    statuses: Sequence[IncidentStatus], practice: bool | None, practice_run: RunId | None
+    statuses: Sequence[IncidentStatus], practice: bool | None, practice_run: RunId | None, with_fixes: bool = False
 ) -> list[ColumnElement[bool]]:
-    filters: list[ColumnElement[bool]] = []
+    filters: list[ColumnElement[bool]] = [] if with_fixes else [NOT_A_FIX]
     if statuses:
         filters.append(col(IncidentRow.status).in_(statuses))
     if practice is not None:

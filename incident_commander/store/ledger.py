@@ -21,6 +21,7 @@ from sqlmodel import col
 
 from ..domain.base import Digest, IncidentId, utc_now
 from ..domain.event import ALERT_EVENTS, Event, EventKind, NewEvent
+from ..domain.incident import FIX_PREFIX
 from ..domain.manual import Order
 from .chain import (
     GENESIS,
@@ -477,6 +478,7 @@ def _newest_by_kind(
     kinds: tuple[EventKind, ...], within: tuple[str, ...] | None
 ) -> "CompoundSelect[EventKind, int, IncidentId]":
     query = select(_TABLE.c.kind, _TABLE.c.sequence, _TABLE.c.incident_id).where(_TABLE.c.sequence > bindparam("after"))
+    query = query.where(~_TABLE.c.incident_id.startswith(FIX_PREFIX))
     if within is not None:
         own = col(IncidentRow.id) == _TABLE.c.incident_id, col(IncidentRow.practice_run).is_(None), of_services(within)
         query = query.where(exists().where(*own))

@@ -16,6 +16,8 @@ class NotPossible(Exception):
 async def real(unit: Unit, incident_id: IncidentId) -> Incident:
     """Return an incident, checking that it is not part of a practice run. Raises UnknownIncident or NotPossible."""
     incident = await unit.incidents.get(incident_id)
+    if incident.risk is not None:
+        raise NotPossible(f"{incident_id!r} is the fix of a risk, not an incident; it can only be approved or denied")
     if not incident.traits.staffed:
         raise NotPossible(f"incident {incident_id!r} belongs to a practice run, which does not support this change")
     return incident

@@ -13,6 +13,7 @@ from ..domain.base import IncidentId, JsonObject
 from ..domain.event import EventKind
 from ..domain.incident import Incident
 from ..domain.notification import NotifiedState
+from .incident_list import NOT_A_FIX
 from .repository import Repository
 from .tables import EventRow
 
@@ -26,7 +27,7 @@ Paging does not need the text of these messages, which makes up most of the data
 """
 _FACTS = select(_EVENT.incident_id, _EVENT.sequence, _EVENT.kind, _EVENT.actor, _EVENT.recorded_at, _PAYLOAD)
 _ONLY_NEWEST: tuple[EventKind, ...] = ("diagnosis.made", "update.published")
-_REAL = _INCIDENT.practice_run.is_(None)
+_REAL = _INCIDENT.practice_run.is_(None) & NOT_A_FIX
 
 log = logging.getLogger(__name__)
 

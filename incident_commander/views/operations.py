@@ -29,6 +29,7 @@ from ..replay.run_report import LedgerState, RunReport, judge_run
 from ..replay.stored_votes import StoredVotes
 from ..response.approvals import Approvals
 from ..response.faults import Faults
+from ..response.fix_ahead import FixAhead
 from ..response.learning.service import Learning
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
@@ -66,6 +67,7 @@ class Operations:
     manual: ManualControl
     assignees: Assignees
     orders: Orders
+    fix_ahead: FixAhead
     action_items: ActionItems
     stored_votes: StoredVotes
     faults: Faults

@@ -335,6 +335,10 @@ def check_text(check: Check) -> str:
     """
     if check.workload:
         return _workload_check_text(check, check.workload)
+    if check.risk:
+        gone = "no longer has the defect" if check.risk == "defect" else "is no longer forecast to reach its limit"
+        subject = check.service if check.risk == "defect" else f"{check.service} {metric_text(check.metric)}"
+        return f"within {duration(check.deadline_seconds)}, {subject} {gone}"
     unit = check_unit(check)
     if check.guard:
         return (

@@ -144,7 +144,7 @@ def _is_located(record: IncidentRecord) -> bool:
 
 def _offered(data: IncidentData) -> tuple[str, ...]:
     """Return the actions that are configured for one of the incident's services, or for their dependencies."""
-    if data.live is None or data.live.executor is None:
+    if data.live is None or data.live.executor is None or data.record.incident.risk:
         return ()
     called = (callee for caller, callee in data.snapshot.calls if caller in data.services)
     targets, offers = {*data.services, *called} or {"any"}, data.live.offers

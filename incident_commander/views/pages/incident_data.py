@@ -52,7 +52,7 @@ class IncidentData:
         unconnected = self.live is not None and not has_telemetry(self.live)
         causes = self.record.diagnosis.hypotheses if self.record.diagnosis else ()
         saw = self.snapshot.traces or any(each.defect for each in causes)
-        return not saw and (unconnected or lacked_telemetry(self.record))
+        return not saw and self.record.incident.risk is None and (unconnected or lacked_telemetry(self.record))
 
     @property
     def services(self) -> tuple[str, ...]:

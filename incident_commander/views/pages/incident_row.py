@@ -131,6 +131,8 @@ async def with_alerts(unit: Unit, rows: Sequence[IncidentRow], search: str) -> t
 
 def _state(incident: Incident, group: Group) -> str:
     match group:
+        case "over" if incident.risk:
+            return "Fixed ahead of time" if incident.status == "resolved" else "Not fixed"
         case "over" if incident.fixed_by_hand:
             return "Resolved"
         case "over":

@@ -4,6 +4,7 @@ from ...agents.event_text import closing_of, event_text
 from ...domain.alert import SEVERITIES
 from ...domain.base import Value
 from ...domain.record import IncidentRecord, impact_now
+from ...domain.risk import Risk
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import finding_statement
 from ...domain.texts.messages import some_of
@@ -63,6 +64,8 @@ class AnswersView(Value):
 
 def answers_view(data: IncidentData) -> AnswersView:
     """Return the answers to the main questions about an incident, using the same wording as the notifications."""
+    if data.record.incident.risk is not None:
+        return _of_risk(data.record, data.record.incident.risk)
     record, blocked = data.record, obstacle(data)
     over = record.incident.ended_at is not None
     successor, defect = _successor(record), defect_to_fix(record)
@@ -85,6 +88,18 @@ def answers_view(data: IncidentData) -> AnswersView:
         warning=_warning(data),
         successor=successor,
         links=link_rows(data.alerts),
+    )
+
+
+def _of_risk(record: IncidentRecord, risk: Risk) -> AnswersView:
+    status = record.incident.status
+    needed = {"awaiting_approval": "Approve or deny the fix.", "escalated": risk.advice}
+    return AnswersView(
+        what=f"{risk.what} {risk.evidence}".rstrip(),
+        began=f"The risk was assessed on {day_and_time(risk.at)}. This page follows its fix, and is not an incident.",
+        affected=f"{risk.service}. No alert has reported this risk.",
+        doing=_doing(record),
+        needed=needed.get(status, "No action is needed."),
     )
 
 

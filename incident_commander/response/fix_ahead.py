@@ -1,0 +1,102 @@
+"""Offers the action that removes a risk, and opens the record in which the response decides on it and runs it."""
+
+import secrets
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from ..actions.catalogue import Catalogue
+from ..actions.gate import Gate
+from ..domain.base import IncidentId, JsonObject
+from ..domain.incident import FIX_PREFIX, Incident
+from ..domain.plan import Action
+from ..domain.ports import Environment, Environments
+from ..domain.risk import Risk, TrackedRisk
+from ..domain.texts import wording as text
+from ..store import Database
+from ..store.manual_changes import NotPossible, append
+from ..store.risks import open_risk, put_risk
+from .risk_stages import plan_for
+
+POLICY = "the policy"
+"""Who starts the fixes that a rule of the policy names."""
+
+
+@dataclass(frozen=True, slots=True)
+class FixAhead:
+    """Starts the fixes of risks. The leader finds each new record in the database and runs its stages."""
+
+    database: Database
+    environments: Environments
+    catalogue: Catalogue
+    gate: Gate
+
+    async def offered(self, risk: Risk) -> Action | None:
+        """Return the action that would remove a risk, or None if nothing is set up to run one."""
+        plan = await plan_for(risk, await self.environments.environment(None), self.catalogue)
+        return plan.action if plan else None
+
+    async def start(self, risk_id: str, by: str) -> IncidentId:
+        """Start the fix of a risk and return the ID of its record.
+
+        If a fix is under way or has sent its action, return that one. A fix that ended earlier can be started again.
+
+        Raises:
+            NotPossible: The risk is not open, it was dismissed or fixed by hand, or no action is offered for it.
+        """
+        environment = await self.environments.environment(None)
+        async with self.database.read() as unit:
+            risk = await open_risk(unit.values, risk_id) if risk_id.isprintable() else None
+        action = await self.offered(risk) if risk else None
+        async with self.database.write() as unit:
+            if risk is None or (risk := await open_risk(unit.values, risk_id)) is None:
+                raise NotPossible(f"there is no open risk {risk_id[:40]!r}; GET /api/risks lists them")
+            earlier = await unit.incidents.find(risk.fix) if risk.fix else None
+            if earlier and (not earlier.ended_at or await unit.ledger.newest_of(earlier.id, ("action.requested",), 1)):
+                return earlier.id
+            if risk.dismissed_by or risk.fixed_at:
+                raise NotPossible(f"the risk {risk_id!r} was dismissed or has already been fixed")
+            if action is None:
+                raise NotPossible(f"no action is set up that would remove this risk. {risk.advice}")
+            record = await _record(risk, action, environment)
+            await unit.incidents.add(record)
+            opened: JsonObject = {"title": record.title, "severity": record.severity, "service": risk.service}
+            opened |= {"risk": risk.id, "reason": f"It was started by {by}. {risk.what}"}
+            await append(unit, record.id, "incident.opened", by, opened)
+            await put_risk(unit.values, risk.updated({"fix": record.id}))
+        return record.id
+
+    async def start_allowed(self, risks: Iterable[TrackedRisk]) -> list[IncidentId]:
+        """Start the fixes that a rule of the policy names and that nothing forbids now, once for each risk."""
+        environment, started = await self.environments.environment(None), []
+        now = await environment.clock.now()
+        for risk in risks:
+            is_snoozed = risk.snoozed_until is not None and risk.snoozed_until > now
+            if risk.status != "open" or risk.fix or risk.fixed_at or risk.dismissed_by or is_snoozed:
+                continue
+            plan = await plan_for(risk, environment, self.catalogue)
+            if plan is None or plan.action is None:
+                continue
+            decided = await self.gate.decide(await _record(risk, plan.action, environment), plan, environment)
+            async with self.database.read() as unit:
+                is_unchanged = await open_risk(unit.values, risk.id) == risk
+            if decided.names_risks and decided.decision != "deny" and is_unchanged:
+                started.append(await self.start(risk.id, POLICY))
+        return started
+
+
+async def _record(risk: Risk, action: Action, environment: Environment) -> Incident:
+    now = await environment.clock.now()
+    return Incident(
+        id=IncidentId(FIX_PREFIX + secrets.token_hex(6)),
+        title=f"Fix ahead of time: {text.action_text(action)}",
+        status="open",
+        severity="low",
+        services=(risk.service,),
+        sources=("risk",),
+        clock=environment.clock.kind,
+        began_at=now,
+        opened_at=now,
+        namespace=risk.labels.get("namespace"),
+        environment=risk.labels.get("environment"),
+        risk=Risk.model_validate(risk.model_dump(include=set(Risk.model_fields) - {"points"})),
+    )

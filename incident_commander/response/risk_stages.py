@@ -1,0 +1,148 @@
+"""Adapts the ten stages to the fix of a risk, which has no alerts, no diagnosis and no postmortem."""
+
+from contextlib import suppress
+from dataclasses import fields
+from typing import Self
+
+from ..actions.catalogue import Catalogue, OutOfBounds
+from ..agents.cures import MORE_MEMORY, cure_for
+from ..agents.resolution import tell_a_person
+from ..agents.verification import guards_for_risk
+from ..domain.findings import Cure
+from ..domain.incident import Incident
+from ..domain.plan import ActionName, Argument, Plan
+from ..domain.ports import Environment, SourceUnavailable
+from ..domain.risk import Risk
+from ..store import Database
+from ..store.risks import open_risk, put_risk
+from .risk_checks import risk_check
+from .stage_context import Next, StageContext
+from .stages import Stages
+
+
+class RiskStages(Stages):
+    """The stages for a risk. The vote, the authorisation, the action and its rollback are those of an incident."""
+
+    @classmethod
+    def of(cls, stages: Stages) -> Self:
+        """Return the stages for risks, with the same dependencies."""
+        return cls(**{each.name: getattr(stages, each.name) for each in fields(stages)})
+
+    async def detect(self, context: StageContext) -> Next:
+        """Stop if the risk no longer needs a fix. The scan has done the rest of the analysis."""
+        return "stop" if await self._is_over(context) else "go_on"
+
+    diagnose = predict = detect
+
+    async def propose(self, context: StageContext) -> Next:
+        """Propose the offered action with its checks, and the plan to do nothing."""
+        risk = context.incident.risk
+        plan = await plan_for(risk, context.environment, self.catalogue) if risk else None
+        if plan is None or plan.action is None:
+            await context.set_status("escalated", "The action that would remove this risk is no longer set up.")
+            return "stop"
+        guards = guards_for_risk(plan.action.target, (await self._case(context)).observations)
+        plans = [plan.updated({"checks": (*plan.checks, *guards)}), tell_a_person()]
+        await context.note("plans.proposed", "resolution", {"plans": plans})
+        return "go_on"
+
+    async def execute(self, context: StageContext) -> Next:
+        """Run the action, unless the risk was settled while the approval was pending."""
+        if context.record.latest("action.requested") is None and await self._is_over(context):
+            return "stop"
+        return await super().execute(context)
+
+    async def verify(self, context: StageContext) -> Next:
+        """Record the action on the risk, then watch the checks."""
+        await self._note_fix(context)
+        return await super().verify(context)
+
+    async def communicate(self, context: StageContext) -> Next:
+        """Record the final state of the action on the risk. Nobody is notified, and nothing is learned."""
+        await self._note_fix(context)
+        return "stop"
+
+    async def _note_fix(self, context: StageContext) -> None:
+        """Store when the action ran and who is responsible. An action that was rolled back is not a fix."""
+        record, risk = context.record, context.incident.risk
+        if risk is None or record.receipt is None or not record.receipt.applied:
+            return
+        by = record.approval.by if record.approval else record.events[0].actor
+        fixed: dict[str, object] = {"fixed_at": record.receipt.completed_at, "fixed_by": by}
+        if any(event.payload["applied"] for event in record.of_kind("rollback.received")):
+            fixed = {"fixed_at": None, "fixed_by": ""}
+        async with self.database.write() as unit:
+            stored = await open_risk(unit.values, risk.id)
+            if stored and stored.fix == record.incident.id and stored.fixed_at in (None, record.receipt.completed_at):
+                await put_risk(unit.values, stored.updated(fixed))
+
+    def _refusal(self, context: StageContext, plan: Plan) -> str:
+        if plan.action is not None:
+            return ""
+        judged = (each.ballot.judgement for each in context.record.ballots)
+        reasons = dict.fromkeys(each.reason for each in judged if each.choice == plan.digest)
+        return f"The agents voted against the fix. {' '.join(reasons)}"
+
+    async def _skips_vote(self, context: StageContext) -> bool:
+        return False
+
+    async def _is_over(self, context: StageContext) -> bool:
+        if reason := await why_settled(self.database, context.incident):
+            await context.set_status("closed", reason)
+        return bool(reason)
+
+
+async def why_settled(database: Database, incident: Incident) -> str:
+    """Return why a record's risk no longer needs a fix. It is empty if it does, or if the record has no risk."""
+    if incident.risk is None:
+        return ""
+    async with database.read() as unit:
+        risk = await open_risk(unit.values, incident.risk.id)
+    if risk is None or risk.fix != incident.id:
+        return "The risk is no longer open."
+    if risk.dismissed_by:
+        return f"{risk.dismissed_by} dismissed the risk."
+    return f"{risk.fixed_by} has already fixed the risk." if risk.fixed_at else ""
+
+
+async def plan_for(risk: Risk, environment: Environment, catalogue: Catalogue) -> Plan | None:
+    """Return the plan of the first action that removes a risk and can run, without its safety checks."""
+    for name, cure in _remedies(risk, catalogue) if environment.executor else ():
+        spec, rollout = catalogue[name], risk.defect.rollout if risk.defect else ""
+        arguments: dict[str, Argument] = {"reference": rollout} if name == "rollback" else {}
+        arguments |= {"factor": MORE_MEMORY} if name == "raise_memory" else {}
+        try:
+            restores = cure if spec.cure_only else None
+            action = (
+                catalogue.restoring(risk.service, restores)
+                if restores
+                else catalogue.action(name, risk.service, arguments)
+            )
+        except OutOfBounds:
+            continue
+        listing, kind = environment.listing, "unknown"
+        if not environment.offers(action) or (cure and listing and listing.would_miss(action, cure)):
+            continue
+        with suppress(SourceUnavailable):  # the gate treats a kind that cannot be read as unknown too
+            kind = (await environment.topology.topology()).established().kind_of(risk.service)
+        if cure or kind == "unknown" or kind in spec.target_kinds:
+            return Plan(
+                action=action,
+                addresses=None,
+                undo=catalogue.undo(action),
+                reversible=spec.reversible,
+                checks=(risk_check(risk, spec),),
+                rationale=f"{spec.description} {risk.what}",
+                cure=cure,
+            )
+    return None
+
+
+def _remedies(risk: Risk, catalogue: Catalogue) -> list[tuple[ActionName, Cure | None]]:
+    """Return the actions that could remove a risk, the preferred one first."""
+    if cures := risk.cures or (risk.defect.cures if risk.defect else ()):
+        return [(cure.action, cure) for cure in cures]
+    if risk.defect is not None:
+        return [(name, None)] if (name := cure_for(risk.defect)) else []
+    safest_first = sorted(catalogue.actions, key=lambda name: catalogue[name].risk)
+    return [(name, None) for name in safest_first if risk.kind in catalogue[name].prevents]
