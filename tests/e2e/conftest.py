@@ -45,9 +45,10 @@ class Server:
     def __init__(self, folder: Path) -> None:
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
+        self.data = folder / "data"
         self._log = folder / "server.log"
         self._env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))} | {
-            "IC_DATA_DIR": str(folder / "data"),
+            "IC_DATA_DIR": str(self.data),
             "IC_OPERATOR_TOKEN": TOKEN,
             "IC_DEMO_SECONDS": "0",
         }

@@ -1,14 +1,53 @@
-"""The list of risks on /ops: its plots, its controls, and the prediction agent's card."""
+"""The list of risks on /ops: its plots and its controls."""
 
-import asyncio
-from concurrent.futures import ThreadPoolExecutor
+import contextlib
+import sqlite3
 
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.store.risks import delete_risk, put_risk
 from tests.e2e.conftest import Viewer
 from tests.e2e.operators import press, sign_in
 from tests.views.pages.test_risks import filling_disk
 
 pytestmark = pytest.mark.e2e
+
+
+@pytest.fixture
+def risks(server):
+    """Four risks, stored as a scan stores them."""
+    found = [filling_disk(name, 35 * day) for day, name in enumerate(("orders-db", "search", "cart", "billing"), 1)]
+    with contextlib.closing(sqlite3.connect(server.data / "incident-commander.db", 20, isolation_level=None)) as data:
+        rows = [(f"risk/open/{each.id}", each.model_dump_json()) for each in found]
+        data.executemany("INSERT INTO named_values (name, document) VALUES (?, ?)", rows)
+        yield
+        data.execute("DELETE FROM named_values WHERE name LIKE 'risk/open/%'")
+
+
+@pytest.mark.parametrize("width", [390, pytest.param(1440, marks=pytest.mark.full)])
+def test_a_risk_is_snoozed_after_a_sign_in_restored_dismissed_and_fixed(risks, viewer: Viewer, axe, width) -> None:
+    page = viewer.open(f"/ops?q=risks{width}", width=width)
+    rows, first = page.locator("[data-risk]"), page.locator("[data-risk=risk-orders-db]")
+    expect(rows).to_have_count(3)
+    expect(first).to_contain_text("orders-db's disk will be full in 30 to 40 hours.")
+    expect(first.get_by_role("img")).to_be_visible()
+    assert axe(page) == []
+    assert page.evaluate("document.documentElement.scrollWidth") <= width
+
+    first.get_by_role("button", name="Snooze").click()
+    sign_in(page)
+    expect(page.get_by_role("dialog", name="Snooze")).to_contain_text("orders-db's disk")
+    press(page, "Snooze")
+    expect(first).to_have_count(0)
+    page.get_by_text("Snoozed and dismissed: 1").click()
+    press(page, "Restore")
+    page.get_by_role("link", name="Show more risks").click()
+    expect(rows).to_have_count(4)
+
+    first.get_by_role("button", name="I fixed it").click()
+    press(page, "Record your fix")
+    expect(first).to_contain_text("Fixed by Ada Lovelace")
+    page.locator("[data-risk=risk-search]").get_by_role("button", name="Dismiss").click()
+    expect(rows).to_have_count(3)
+    expect(rows.first).to_have_attribute("data-risk", "risk-cart")
+    assert viewer.errors == []

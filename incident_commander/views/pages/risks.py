@@ -1,12 +1,12 @@
 """Builds the list of risks on /ops, with the sources that are scanned for them."""
 
-import asyncio
-import logging
 import time
 from datetime import datetime, timedelta
+from functools import partial
 
 from ...analysis.risks import headline
 from ...domain.base import Value
+from ...domain.plan import Action
 from ...domain.risk import TrackedRisk
 from ...domain.texts import wording as text
 from ...risks.service import ScanSource
@@ -14,16 +14,13 @@ from ...store.risks import open_risks
 from ..charts import ChartView
 from ..operations import Operations
 from .address import MORE_RISKS, Address, incident_href
+from .background import Background
 from .risk_plot import risk_plot
-
-log = logging.getLogger(__name__)
 
 SOONEST = 3
 """The number of risks that are listed until the viewer asks for more."""
 REST_FACTOR = 20
 """The risks are read again only after the duration of the previous read, multiplied by this factor."""
-SOURCES_SECONDS = 30.0
-"""How often the sources are read. Estimating a cost can take a request to the source."""
 _DEFECT_DUE = timedelta(days=1)
 """A defect has no time of failure. It is listed as if it were due after this time."""
 
@@ -85,13 +82,13 @@ class Risks:
 
     def __init__(self) -> None:
         self._open: list[TrackedRisk] = []
-        self._sources: list[ScanSource] = []
-        self._loading: asyncio.Task[None] | None = None
-        self._rest_until = self._sources_due = 0.0
+        self._sources, self._offers = Background[list[ScanSource]](), Background[Action | None]()
+        self._rest_until = 0.0
 
     def expire(self) -> None:
         """Make the next view read the risks again, so that a person sees the effect of a control at once."""
-        self._rest_until = self._sources_due = 0.0
+        self._rest_until = 0.0
+        self._sources.due.clear()
 
     async def most_urgent(
         self, operations: Operations, within: tuple[str, ...] | None, now: datetime
@@ -104,7 +101,11 @@ class Risks:
         """Return the list, its rows, and its folded rows. Only viewers of all services see the sources."""
         found, most = await self._read(operations, address.within, now), int(address.get("risks") or SOONEST)
         active, folded = ([each for each in found if bool(_folded(each, now)) == hidden] for hidden in (False, True))
-        sources = await self._known_sources(operations) if address.within is None and operations.risks.interval else []
+        reads = {"sources": operations.risks.sources} if address.within is None and operations.risks.interval else {}
+        sources = (await self._sources.latest(reads)).get("sources", []) if reads else []
+        offers = await self._offers.latest(
+            {each.id: partial(operations.fix_ahead.offered, each) for each in active[:most]}
+        )
         more = next((each for each in MORE_RISKS if most < int(each) and most < max(len(active), len(folded))), "")
         summary = f"The soonest {most} of {len(active):,}" if len(active) > most else text.counted(len(active), "risk")
         if not active:
@@ -123,7 +124,8 @@ class Risks:
             RiskRow(id=each.id, service=each.service, headline=headline(each, now), note=_folded(each, now))
             for each in folded[:most]
         ]
-        return listing, tuple([await self._row(operations, each, now) for each in active[:most]]), tuple(aside)
+        rows = [await self._row(operations, each, offers.get(each.id), now) for each in active[:most]]
+        return listing, tuple(rows), tuple(aside)
 
     async def _read(self, operations: Operations, within: tuple[str, ...] | None, now: datetime) -> list[TrackedRisk]:
         if (began := time.monotonic()) >= self._rest_until:
@@ -135,27 +137,12 @@ class Risks:
             own, key=lambda each: (bool(each.fixed_at), now + _DEFECT_DUE if each.defect else each.expected_at)
         )
 
-    async def _known_sources(self, operations: Operations) -> list[ScanSource]:
-        """Return the sources as last read. They are read in the background, so that a slow one holds up no page."""
-
-        async def load() -> None:
-            try:
-                self._sources = await operations.risks.sources()
-            except Exception:  # the incidents must still be shown
-                log.exception("the sources of the risk scan could not be read")
-
-        if time.monotonic() >= self._sources_due and (self._loading is None or self._loading.done()):
-            self._loading, self._sources_due = asyncio.create_task(load()), time.monotonic() + SOURCES_SECONDS
-            await asyncio.wait([self._loading], timeout=0.1)
-        return self._sources
-
-    async def _row(self, operations: Operations, risk: TrackedRisk, now: datetime) -> RiskRow:
+    async def _row(self, operations: Operations, risk: TrackedRisk, offer: Action | None, now: datetime) -> RiskRow:
         fix = None
         if risk.fix:
             async with operations.database.read() as unit:
                 fix = await unit.incidents.find(risk.fix)
         is_busy = risk.fixed_at or (fix and not fix.ended_at)
-        offer = None if is_busy else await operations.fix_ahead.offered(risk)
         return RiskRow(
             id=risk.id,
             service=risk.service,
@@ -166,7 +153,7 @@ class Risks:
             plot=risk_plot(risk),
             note=f"Fixed by {risk.fixed_by} on {risk.fixed_at:%d %b at %H:%M} UTC" if risk.fixed_at else "",
             is_fixed=risk.fixed_at is not None,
-            offer=text.action_text(offer) if offer else "",
+            offer=text.action_text(offer) if offer and not is_busy else "",
             fix_state=text.status_words(fix) if fix else "",
             fix_href=incident_href(fix.id) if fix else "",
         )

@@ -4,12 +4,14 @@ import asyncio
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, patch
 
 import pytest
 
 from incident_commander.business.periods import period_of
+from incident_commander.domain.plan import Action
 from incident_commander.domain.risk import TrackedRisk
+from incident_commander.response.fix_ahead import FixAhead
 from incident_commander.risks.service import ScanSource
 from incident_commander.store.risks import add_outcome, put_risk
 from incident_commander.views.dashboard.cards import agent_cards, with_risk
@@ -29,7 +31,7 @@ def filling_disk(service, hours, **fields):
         advice="Free some space, or enlarge the volume.", probability=0.93, at=now, found_at=now, source="Prometheus",
         earliest=now + timedelta(hours=0.85 * hours), expected_at=now + timedelta(hours=hours),
         latest=now + timedelta(hours=1.15 * hours), unit="bytes", limit=200e9,
-        points=tuple((now.timestamp() - 3600 * ago, 200e9 - 1.2e9 * (hours + min(ago, 40))) for ago in range(72, -1, -1)),
+        points=tuple((now.timestamp() - 3600 * ago, 2e11 - 12e8 * (hours + min(ago, 40))) for ago in range(72, -1, -1)),
     ).updated(fields)  # fmt: skip
 
 
@@ -92,6 +94,17 @@ async def test_sources_are_shown_with_their_cost_and_a_slow_one_holds_up_no_page
     assert (shown.summary, shown.sources_note) == ("No source has been scanned", "Sources: 1, 1 switched off")
     assert "$4.32 a month" in shown.sources[0].cost
     assert (await pages.page(replace(Address("list"), within=("cart",)))).risk_list.sources == ()
+
+
+async def test_an_offered_fix_is_replaced_by_its_state_once_it_is_started(team):
+    pages = await pages_with(team, filling_disk("db", 30))
+    with patch.object(FixAhead, "offered", AsyncMock(return_value=Action(name="restart", target="db"))):
+        (offered,) = (await pages.page(Address("list"))).risks
+        fix = await team.commander.operations.fix_ahead.start("risk-db", "Ada")
+        pages.risks.expire()
+        (started,) = (await pages.page(Address("list"))).risks
+    assert (offered.offer, offered.fix_href) == ("Restart db", "")
+    assert (started.offer, started.fix_state, started.fix_href) == ("", "Open", f"/ops/incidents/{fix}")
 
 
 def test_the_card_keeps_the_incident_that_the_agent_works_on():
