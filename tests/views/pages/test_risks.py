@@ -14,7 +14,7 @@ from incident_commander.domain.risk import TrackedRisk
 from incident_commander.response.fix_ahead import FixAhead
 from incident_commander.risks.service import ScanSource
 from incident_commander.store.risks import add_outcome, put_risk
-from incident_commander.views.dashboard.cards import agent_cards, with_risk
+from incident_commander.views.dashboard.cards import IncidentLink, agent_cards, with_risk
 from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.reading import Pages
 from incident_commander.views.pages.risk_plot import risk_plot
@@ -109,7 +109,7 @@ async def test_an_offered_fix_is_replaced_by_its_state_once_it_is_started(team):
 
 def test_the_card_keeps_the_incident_that_the_agent_works_on():
     card, risk = agent_cards(())[2], filling_disk("db", 30)
-    done = card.updated({"state": "done", "incident": {"id": "inc-1"}})
+    done = card.updated({"state": "done", "incident": IncidentLink(id="inc-1")})
     cases = ((card.updated({"state": "working"}), ()), (done, ("inc-1",)), (done, ()))
     assert [with_risk(each, risk, risk.at, busy).state for each, busy in cases] == ["working", "done", "warning"]
 
