@@ -16,7 +16,9 @@ pytestmark = pytest.mark.e2e
 @pytest.fixture
 def risks(server):
     """Four risks, stored as a scan stores them."""
-    found = [filling_disk(name, 35 * day) for day, name in enumerate(("orders-db", "search", "cart", "billing"), 1)]
+    found = [
+        filling_disk(name, 35 + 20 * place) for place, name in enumerate(("orders-db", "search", "cart", "billing"))
+    ]
     with contextlib.closing(sqlite3.connect(server.data / "incident-commander.db", 20, isolation_level=None)) as data:
         rows = [(f"risk/open/{each.id}", each.model_dump_json()) for each in found]
         data.executemany("INSERT INTO named_values (name, document) VALUES (?, ?)", rows)

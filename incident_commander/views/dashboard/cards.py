@@ -116,7 +116,7 @@ def with_risk(card: AgentCard, risk: Risk, now: datetime, busy: Collection[str])
     """Show a risk on the prediction agent's card, unless the agent is busy with one of the incidents in `busy`."""
     if card.name != "prediction" or card.state in ("working", "waiting", "quarantined") or card.incident.id in busy:
         return card
-    found = Finding(headline(risk, now), confidence=None if risk.defect else risk.probability, shortfall="Risk found")
+    found = Finding(headline(risk, now), confidence=None if risk.defect else risk.probability)
     return _with(card.name, "warning", found).updated({"shown": card.shown, "faulty": card.faulty})
 
 

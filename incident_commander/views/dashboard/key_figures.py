@@ -67,7 +67,7 @@ async def key_figures(
         if key == "prevented" and (scored := risk_rows(trend_rows(trend))):
             count, share = scored
             note = f"Without action, {share.text} came true" if share.known else "Outages forecast and fixed in time"
-            figure = KeyFigure(key=key, label=count.name, value=count.text, note=note, meaning=count.note)
+            figure = KeyFigure(key=key, label=label, value=f"{count.text} (estimated)", note=note, meaning=count.note)
         elif key == "prevented" and within is not None:
             figure = figure.updated({"note": "Not counted for single services", "meaning": ""})
         elif row.measuring:

@@ -109,9 +109,10 @@ class Risks:
         more = next((each for each in MORE_RISKS if most < int(each) and most < max(len(active), len(folded))), "")
         summary = f"The soonest {most} of {len(active):,}" if len(active) > most else text.counted(len(active), "risk")
         if not active:
-            is_known = folded or any(each.is_on and each.scanned_at and not each.problem for each in sources)
+            is_known = folded or any(each.is_on and each.scanned_at for each in sources)
             summary = "No open risks" if is_known else "No source has been scanned"
         failing, off = sum(bool(each.problem) for each in sources), sum(not each.is_on for each in sources)
+        summary += " (the scan is incomplete)" if failing else ""
         notes = [f"{failing} with a problem"] * bool(failing) + [f"{off} switched off"] * bool(off)
         listing = RiskList(
             summary=summary if found or sources else "",

@@ -135,7 +135,7 @@ async def test_the_dashboard_the_api_and_the_report_show_the_same_estimate_witho
     assert results["practice"] == before["practice"]
     pages = Pages(operations, None)
     figure = next(each for each in (await pages.dashboard()).key_figures if each.key == "prevented")
-    assert (figure.label, figure.value, figure.practice) == ("Prevented (estimated)", "2", False)
+    assert (figure.label, figure.value, figure.practice) == ("Prevented", "2 (estimated)", False)
     assert "75%" in figure.note
     tab = await pages.page(Address.of("/ops/automation", {"tab": "results"}))
     assert [row.text for row in tab.figures] == ["3", "75%"]
