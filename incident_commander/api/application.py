@@ -41,6 +41,7 @@ from .reports.executive import executive_router
 from .reports.postmortems import postmortems_router
 from .reports.status_page import status_page_router
 from .results import results_router
+from .risks import risks_router
 from .services import ApiServices
 from .slack import slack_router
 from .sns import sns_router
@@ -95,6 +96,7 @@ def build_api(services: ApiServices) -> FastAPI:
         controls_router(services),
         memory_router(services),
         learning_router(services),
+        risks_router(services),
         sessions_router(permission.identity),
         accounts_router(permission.identity),
         usage_router(services),

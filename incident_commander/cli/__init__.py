@@ -33,6 +33,7 @@ COMMANDS = (
     "settings",
     "doctor",
     "diagnose",
+    "risks",
     "incident",
     "mcp",
     "record-scenarios",
@@ -173,6 +174,10 @@ def _add(app: typer.Typer, command: str) -> None:
             from .diagnose import diagnose
 
             app.command(command)(diagnose)
+        case "risks":
+            from .risks import risks
+
+            app.command(command)(risks)
         case "incident":
             from . import incident
 

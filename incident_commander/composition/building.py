@@ -1,5 +1,7 @@
 """Creates every service from the settings and connects them."""
 
+from datetime import timedelta
+
 from ..access import Attempts, Authenticator, token_source
 from ..access.identity import Identity
 from ..api import LostAlerts, build_api
@@ -10,8 +12,10 @@ from ..ingest import Sns
 from ..manual.route import ManualRoute
 from ..response.model_investigations import ModelQueue
 from ..response.people.permission import Permission
+from ..risks.scan import KEPT, Scanner
 from ..sandbox import Assumptions
 from ..sandbox.topology import Company
+from ..telemetry.recorded_changes import RecordedChanges
 from ..views.recording.recorder import Recorder
 from .api import api_services
 from .commander import Commander
@@ -101,4 +105,14 @@ def build(
         overrides=operations.overrides,
         model_queue=ModelQueue(models.investigations, response.stages, environments) if models.investigations else None,
         slack_threads=slack.threads,
+        scanner=Scanner(
+            base.database,
+            ports=lambda: environments.connections.environment.capacities,
+            changes=RecordedChanges(base.database),
+            workers=base.judges,
+            interval=operations.risks.interval,
+            is_busy=lambda: len(response.lifecycle.queue) > 0,
+            after_scan=operations.fix_ahead.start_allowed,
+            retention=timedelta(days=settings.retention_days or KEPT.days),
+        ),
     )

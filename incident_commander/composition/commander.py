@@ -23,6 +23,7 @@ from ..response.people.permission import Permission
 from ..response.slack.questions import SlackAsking
 from ..response.voting import Voters
 from ..response.workers import Workers
+from ..risks.scan import Scanner
 from ..sandbox import PracticeCompany
 from ..store import Database
 from ..views.operations import Operations
@@ -71,3 +72,4 @@ class Commander:
     overrides: Overrides
     model_queue: ModelQueue | None
     slack_threads: SlackThreads | None
+    scanner: Scanner

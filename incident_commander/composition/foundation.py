@@ -31,7 +31,7 @@ class Foundation:
 
     Attributes:
         analysts: The worker processes in which the agents run.
-        judges: The worker process that scores practice runs and repeats votes.
+        judges: The worker process that scores practice runs, repeats votes and forecasts risks.
     """
 
     settings: Settings

@@ -18,6 +18,7 @@ from ..paging.on_call import notices
 from ..paging.on_call.overrides import LOAD_SECONDS
 from ..process import installation_id
 from ..response import expiry
+from ..risks import notices as risk_notices
 from ..store import migrate
 from . import optional
 from .commander import Commander
@@ -111,7 +112,11 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         ),
         every(shadow.LOOK_EVERY_SECONDS, partial(shadow.send_weekly, commander.database, commander.notifications)),
         every(RELOAD_SECONDS, commander.sources.investigate_again),
+        commander.scanner.run,
     ]
+    if settings.risk_scan_minutes:
+        send = partial(risk_notices.send_notices, commander.database, commander.notifications)
+        jobs.append(every(commander.scanner.look_seconds, send))
     if (url := settings.heartbeat_url) is not None:
         heartbeat = Heartbeat(url, intake, commander.notifications.problem, commander.exports)
         jobs.append(every(settings.heartbeat_seconds, heartbeat.beat))

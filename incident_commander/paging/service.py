@@ -20,6 +20,7 @@ from .links import Links
 from .on_call.roster import REFRESH_SECONDS
 from .routes.reloading import Reloader, difference_from_leader
 from .routes.routing import RouteCriteria, Routing, first_channels
+from .routes.routing_file import Route
 from .trial import SUBJECT, Tested, send_test
 
 RESTART_SECONDS = 5.0
@@ -197,6 +198,16 @@ class Notifications:
         """Queue a non-paging message for people or channels in the routes file, in the caller's transaction."""
         recipients = (self.routing.named[name] for name in names if name in self.routing.named)
         return await self._inform(unit, first_channels(recipients), subject, body, "medium")
+
+    async def tell_route(self, unit: Unit, route: Route, subject: str, body: str, *, pages: bool = False) -> bool:
+        """Queue a message for a route's first step, in the caller's transaction. Return False if it has no channel."""
+        now, routing = self._database.now(), self.routing
+        first = routing.chain(route, now, "high" if pages else "low").steps[0]
+        names = tuple(dict.fromkeys((*first_channels(first), *routing.always)))
+        if not (pages and names):
+            return await self._inform(unit, names, subject, body, "low")
+        await unit.outbox.add(_of_installation(subject, body, "high", names, now))
+        return True
 
     async def _inform(self, unit: Unit, names: Iterable[str], subject: str, body: str, severity: Severity) -> bool:
         """Queue a message for the given channels.

@@ -24,6 +24,7 @@ _GUIDES = {
     "how-to/paging.md": ("notify",),
     "how-to/approvals.md": ("kill-switch", "trust"),
     "how-to/backtest.md": ("backtest", "shadow"),
+    "how-to/risks.md": ("risks",),
     "how-to/confirm-causes.md": ("learning",),
     "how-to/recorded-incidents.md": ("diagnose", "incident"),
     "how-to/reports.md": ("report", "demo"),

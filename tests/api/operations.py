@@ -10,9 +10,11 @@ from incident_commander.domain.memory import Cause, Memory
 from incident_commander.domain.operator import KillSwitch
 from incident_commander.domain.ports import UnknownPracticeRun
 from incident_commander.domain.practice import ApproverKind, PracticeRun
+from incident_commander.domain.risk import RiskScore
 from incident_commander.paging.routes.routing import Routing
 from incident_commander.replay.run_report import RunReport
 from incident_commander.response.people.assignees import Assignees
+from incident_commander.risks.service import UnknownRisk
 from incident_commander.sandbox.scenarios import scenario_named
 from incident_commander.store import Database, UnknownIncident
 from incident_commander.views.operations import Operations
@@ -33,6 +35,8 @@ READS = {
     "learning.learned",
     "memory.learned",
     "quarantine.held",
+    "risks.listed",
+    "risks.sources",
     "trust.kill_switch",
     "trust.rows",
     "usage.of_incident",
@@ -79,6 +83,9 @@ class MockedOperations(Operations):
         self.orders.give.side_effect = UnknownIncident("there is no such incident")
         self.action_items.tracker = ""
         self.action_items.create.side_effect = UnknownIncident("there is no such incident")
+        self.risks.listed.return_value, self.risks.sources.return_value = ([], RiskScore()), []
+        for change in (self.risks.snooze, self.risks.dismiss, self.risks.restore, self.risks.confirm_fix):
+            change.side_effect = UnknownRisk("there is no such risk")
         self.usage.report.return_value = reported()
         self.usage.of_incident.side_effect = _usage_of
 

@@ -83,6 +83,7 @@ class Route(Value):
         then: The recipients to notify next, one at a time, until somebody acknowledges the incident.
         repeat: How many times the chain is repeated, or true to repeat it until somebody acknowledges. The default is
             true, unless the route notifies only shared channels and has no `then`.
+        page_risks_outside: The working hours. A risk pages if its limit is expected before they next begin.
     """
 
     services: Names | None = None
@@ -95,6 +96,7 @@ class Route(Value):
     then: Names = ()
     take_within_minutes: float = Field(default=10, ge=1, le=24 * 60)
     repeat: Annotated[bool | int | None, BeforeValidator(_repeats)] = None
+    page_risks_outside: HoursList | None = None
 
     @cached_property
     def key(self) -> str:

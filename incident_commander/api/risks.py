@@ -1,0 +1,115 @@
+"""Routes to list and handle risks, and to choose the sources that are scanned for them."""
+
+from collections.abc import Awaitable
+from decimal import Decimal
+from typing import Annotated
+
+from fastapi import APIRouter, Path, Request
+from pydantic import BaseModel, Field, StrictBool
+
+from ..access.form_fields import Ahead
+from ..domain.base import Value
+from ..domain.risk import RiskScore, TrackedRisk
+from ..risks.service import ScanSource, UnknownRisk
+from ..store.manual_changes import NotPossible
+from .body import body_of, read_as
+from .operators import GUARDED, Acting
+from .problems import Problem, Refused
+from .services import ApiServices
+
+RiskKey = Annotated[str, Path(max_length=64)]
+_SEE_SOURCES = "GET /api/risks/sources lists the sources with their estimated costs"
+
+
+class RiskList(BaseModel):
+    """The current risks, the soonest first.
+
+    `score` is an estimate for the last 30 days. It is null if you may read only some services.
+    """
+
+    risks: list[TrackedRisk]
+    score: RiskScore | None
+
+
+class SourceList(BaseModel):
+    """The sources that can be scanned for risks."""
+
+    sources: list[ScanSource]
+
+
+class RiskSnoozeAsked(Value):
+    """The time until which nobody is notified of a risk."""
+
+    until: Ahead
+
+
+class SwitchAsked(Value):
+    """A request to switch the scan of a source on or off."""
+
+    name: str = Field(max_length=300)
+    on: StrictBool
+    monthly_usd: Decimal | None = Field(
+        default=None, description="The estimate that you accept. It is required to switch on a source that has a cost."
+    )
+
+
+def risks_router(services: ApiServices) -> APIRouter:
+    """Create the routes under `/api/risks`."""
+    router, risks = APIRouter(prefix="/api/risks", tags=["risks"]), services.operations.risks
+    refusals: dict[int | str, dict[str, object]] = {
+        **GUARDED,
+        404: {"model": Problem, "description": "There is no such risk or source."},
+        409: {"model": Problem, "description": "The source's cost is unknown, or was not accepted."},
+    }
+
+    @router.get("", responses={503: {"model": Problem}}, summary="The risks of the services that you may read")
+    async def listed(request: Request) -> RiskList:
+        (found, score), rights = await risks.listed(), request.user.rights
+        own = [each for each in found if rights.has("read", [each.service])]
+        return RiskList(risks=own, score=score if rights.has("read") else None)
+
+    @router.get("/sources", responses={503: {"model": Problem}}, summary="The sources, with the cost of scanning them")
+    async def sources() -> SourceList:
+        return SourceList(sources=await risks.sources())
+
+    @router.put("/sources", responses=refusals, summary="Switch a source on or off", openapi_extra=body_of(SwitchAsked))
+    async def switch(request: Request, operator: Acting) -> ScanSource:
+        asked = await read_as(SwitchAsked, request)
+        source = next((each for each in await risks.sources() if each.name == asked.name), None)
+        if source is None:
+            raise Refused(404, "name", asked.name, "there is no such source", _SEE_SOURCES)
+        if asked.on and (cost := source.monthly_usd) is not None and (asked.monthly_usd or 0) < cost:
+            problem = f"scanning this source costs about {cost} USD a month"
+            raise Refused(409, "monthly_usd", asked.monthly_usd, problem, f"to accept this, send monthly_usd: {cost}")
+        try:
+            return await risks.switch(asked.name, asked.on, operator.name)
+        except NotPossible as error:
+            raise Refused(409, "name", asked.name, str(error), _SEE_SOURCES) from error
+
+    @router.post(
+        "/{risk_id}/snooze", responses=refusals, summary="Snooze a risk", openapi_extra=body_of(RiskSnoozeAsked)
+    )
+    async def snooze(risk_id: RiskKey, request: Request, operator: Acting) -> TrackedRisk:
+        asked = await read_as(RiskSnoozeAsked, request)
+        return await _known(risk_id, risks.snooze(risk_id, asked.until, operator.name))
+
+    @router.post("/{risk_id}/dismiss", responses=refusals, summary="Dismiss a risk")
+    async def dismiss(risk_id: RiskKey, operator: Acting) -> TrackedRisk:
+        return await _known(risk_id, risks.dismiss(risk_id, operator.name))
+
+    @router.post("/{risk_id}/restore", responses=refusals, summary="End a risk's snooze or dismissal")
+    async def restore(risk_id: RiskKey, operator: Acting) -> TrackedRisk:
+        return await _known(risk_id, risks.restore(risk_id, operator.name))
+
+    @router.post("/{risk_id}/confirm-fix", responses=refusals, summary="Confirm that you have fixed a risk")
+    async def confirm_fix(risk_id: RiskKey, operator: Acting) -> TrackedRisk:
+        return await _known(risk_id, risks.confirm_fix(risk_id, operator.name))
+
+    return router
+
+
+async def _known(risk_id: str, change: Awaitable[TrackedRisk]) -> TrackedRisk:
+    try:
+        return await change
+    except UnknownRisk as error:
+        raise Refused(404, "risk_id", risk_id, "there is no such open risk", "GET /api/risks lists them") from error

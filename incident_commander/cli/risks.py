@@ -1,0 +1,83 @@
+"""`incident-commander risks`: scans the configured sources once and prints the risks. It needs no server."""
+
+import asyncio
+import json
+from datetime import UTC, datetime
+from typing import Annotated
+
+import typer
+
+from ..analysis.risks import risk_of_defect
+from ..connections import sources_of
+from ..domain.ports import SourceUnavailable
+from ..domain.risk import CapacityPort, Risk
+from ..domain.settings import Settings, read_settings
+from ..domain.telemetry import Window
+from ..onboarding.saved import Saved
+from ..risks.assessing import readings_of
+from ..risks.coverage import covered
+from ..risks.reading import HISTORY, MOST_QUERIES, SWITCHES, is_scanned
+from ..telemetry.unconfigured import NoTelemetry
+from ..views.terminal import gap_lines, printable, wrapped
+from .installed import existing_database, saved_settings
+
+
+def risks(as_json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False) -> None:
+    """Scan the connected sources for resources that will run out, and for defects. Nothing is stored.
+
+    A source that charges for queries is skipped until an admin has switched it on. Exits with 2 if a source cannot be
+    read.
+    """
+    settings = read_settings()
+    found, is_complete = asyncio.run(_scan(settings, saved_settings(settings)))
+    if as_json:
+        typer.echo(json.dumps({"risks": [each.model_dump(mode="json") for each in found]}, indent=2))
+    elif found or is_complete:
+        lines = (line for each in found for line in wrapped(f"{each.what} {each.evidence} {each.advice}", "- "))
+        typer.echo("\n".join(lines) or "No risks were found.")
+    raise typer.Exit(0 if is_complete else 2)
+
+
+async def _scan(settings: Settings, saved: Saved) -> tuple[list[Risk], bool]:
+    """Return the risks, the soonest first, and whether every source could be read."""
+    sources, found, is_complete = sources_of(settings, NoTelemetry(), None, saved), dict[str, Risk](), True
+    ports = [each for each in sources.every if isinstance(each, CapacityPort)]
+    if not ports:
+        _warn("No source is connected that can be scanned. Connect one on the Setup page, or set IC_PROMETHEUS_URL.")
+    async with existing_database(settings) as database:
+        switches, hidden = None, set[str]()
+        if database is not None:
+            async with database.read() as unit:
+                switches = await unit.values.get(SWITCHES)
+        try:
+            for port in ports:
+                try:
+                    if is_scanned(switches or {}, port.scan_name, await port.scan_cost(MOST_QUERIES)):
+                        await _read_all(port, found)
+                    else:
+                        _warn(f"{port.scan_name} was skipped. An admin can see its cost and switch it on under Risks.")
+                except SourceUnavailable as error:
+                    _warn(f"{port.scan_name} cannot be read: {gap_lines(error.gaps)[0]}")
+                    is_complete = False
+        finally:
+            await sources.close()
+        if database is not None:
+            async with database.read() as unit:
+                hidden = await covered(unit, list(found.values()))
+    return sorted((found[key] for key in found.keys() - hidden), key=lambda each: each.expected_at), is_complete
+
+
+async def _read_all(port: CapacityPort, found: dict[str, Risk]) -> None:
+    now, cursor, cursors, gaps = datetime.now(UTC), "", set[str](), dict[str, None]()
+    while cursor not in cursors:
+        cursors.add(cursor)
+        read = await port.capacities(Window(start=now - HISTORY, end=now), MOST_QUERIES, cursor)
+        found |= {key: each.risk for key, each in readings_of(read.found, {}, now, ()).items() if each.risk}
+        found |= {risk.id: risk for risk in (risk_of_defect(each, port.scan_name, now) for each in read.defects)}
+        cursor, gaps = read.cursor, gaps | dict.fromkeys(gap_lines(read.gaps))
+    for line in gaps:
+        _warn(f"{port.scan_name} was read only in part: {line}")
+
+
+def _warn(message: str) -> None:
+    typer.echo(printable(message), err=True)

@@ -1,0 +1,52 @@
+"""Turns what a scan has read into forecasts and verdicts. The server runs this in a worker process."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+import numpy as np
+
+from ..analysis.risks import assess, has_crossed
+from ..domain.risk import Capacity, Risk
+from ..domain.telemetry import Change
+
+LONGEST_GAP_SHARE = 0.25
+"""A crossing could hide in a gap in the data that is longer than this share of the time since a risk was found."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reading:
+    """What a scan has learned about a resource or a defect.
+
+    Attributes:
+        has_crossed: Whether the resource has reached its limit since its risk was found.
+        known_until: The time up to which the data shows whether it has, in seconds since the epoch.
+    """
+
+    risk: Risk | None = None
+    has_crossed: bool = False
+    known_until: float = 0.0
+
+
+def readings_of(
+    capacities: Sequence[Capacity], found_at: Mapping[str, datetime], now: datetime, changes: Sequence[Change]
+) -> dict[str, Reading]:
+    """Return a reading for each resource that is at risk now, or whose ID is in `found_at`."""
+    readings = {}
+    for each in capacities:
+        risk = assess(each, now, changes)
+        if since := found_at.get(each.id):
+            readings[each.id] = Reading(risk, has_crossed(each, since), _known_until(each, since))
+        elif risk is not None:
+            readings[each.id] = Reading(risk)
+    return readings
+
+
+def _known_until(capacity: Capacity, since: datetime) -> float:
+    times = capacity.series.timestamps
+    if len(times) < 2 or times[-1] <= since.timestamp():
+        return 0.0
+    later = np.append(max(since.timestamp(), times[0]), times[times > since.timestamp()])
+    longest = max(3 * np.median(np.diff(times)), LONGEST_GAP_SHARE * (later[-1] - later[0]))
+    gaps = np.flatnonzero(np.diff(later) > longest)
+    return float(later[gaps[0] if len(gaps) else -1])

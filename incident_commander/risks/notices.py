@@ -1,0 +1,108 @@
+"""Sends each route a daily summary of its risks, and pages for those that cannot wait. Only the leader runs this.
+
+What was sent is stored in the transaction that queues the message, so a restart neither repeats nor loses one.
+"""
+
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime, timedelta, tzinfo
+
+from ..analysis.risks import headline
+from ..domain.alert import Severity
+from ..domain.hours import WeeklyHours
+from ..domain.risk import TrackedRisk
+from ..domain.texts.wording import counted, one_line
+from ..ingest.identity import identify
+from ..ingest.stages import places_of
+from ..paging.routes.routing import RouteCriteria, Routing
+from ..paging.routes.routing_file import Route
+from ..paging.service import Notifications
+from ..paging.silenced import covers
+from ..paging.silences import active_silences
+from ..store import Database
+from ..store.risks import open_risk, open_risks, put_risk
+
+ALERT_NAME = "Risk"
+"""The alert name under which routes and silences match a risk."""
+DAYTIME = range(9, 17)
+"""The hours in which a route that states no working hours gets its summary."""
+TIME_TO_SETTLE = timedelta(hours=1)
+"""How long after a fix a risk does not page, because its forecast still rests on the data from before."""
+MOST_LISTED = 10
+
+_SENT = "risk/summaries"
+_PAGING: tuple[Severity, ...] = ("critical", "high", "medium")
+
+
+async def send_notices(database: Database, notifications: Notifications) -> None:
+    """Queue the pages and the summaries that are due."""
+    now, routing = database.now(), notifications.routing
+    async with database.read() as unit:
+        risks, sent = await open_risks(unit.values), await unit.values.get(_SENT) or {}
+        silences = [each for each in await active_silences(unit, now) if each.incident is None] if risks else []
+    teams: dict[str, tuple[Route, list[TrackedRisk]]] = {}
+    for risk in risks:
+        criteria = _criteria(risk, "medium")
+        if risk.dismissed_by or (risk.snoozed_until or now) > now or any(covers(each, criteria) for each in silences):
+            continue
+        if route := _route_to_page(risk, routing, now):
+            await _page(database, notifications, risk, route)
+        route = routing.route_for(criteria, now)
+        if (day := _working_day(route, routing, now)) and sent.get(route.key) != day:
+            teams.setdefault(route.key, (route, []))[1].append(risk)
+    for key, (route, own) in teams.items():
+        lines = [f"- {headline(each, now)} {each.advice}" for each in own[:MOST_LISTED]]
+        more = [f"- and {len(own) - MOST_LISTED:,} more"] if len(own) > MOST_LISTED else []
+        subject, body = (
+            f"Daily summary: {counted(len(own), 'risk')}",
+            "\n".join((*lines, *more, "", notifications.page)),
+        )
+        async with database.write() as unit:
+            sent, day = await unit.values.get(_SENT) or {}, _working_day(route, routing, now)
+            if sent.get(key) != day and await notifications.tell_route(unit, route, subject, body):
+                await unit.values.put(_SENT, {**sent, key: day})
+
+
+async def _page(database: Database, notifications: Notifications, risk: TrackedRisk, route: Route) -> None:
+    what = headline(risk, database.now())
+    body = "\n".join((what, risk.evidence, risk.advice, "", notifications.page))
+    async with database.write() as unit:
+        stored = await open_risk(unit.values, risk.id)
+        if stored is None or stored.paged_at is not None:
+            return
+        if await notifications.tell_route(unit, route, f"Risk: {one_line(what)}", body, pages=True):
+            await put_risk(unit.values, stored.updated({"paged_at": database.now()}))
+    notifications.courier.wake()
+
+
+def _criteria(risk: TrackedRisk, severity: Severity) -> RouteCriteria:
+    about, labels = identify(risk.labels), {**risk.labels, "service": risk.service}
+    places = places_of(about.environment or "", about.namespace or "", about.scope)
+    return RouteCriteria(severity, (risk.service,), places, ALERT_NAME, labels, about.environment or "")
+
+
+def _route_to_page(risk: TrackedRisk, routing: Routing, now: datetime) -> Route | None:
+    if risk.paged_at or risk.defect or risk.misses or (risk.fixed_at and risk.at - risk.fixed_at < TIME_TO_SETTLE):
+        return None
+    for route in (routing.route_for(_criteria(risk, severity), now) for severity in _PAGING):
+        if (hours := route.page_risks_outside) and risk.expected_at < min(_later_starts(hours, now)):
+            return route
+    return None
+
+
+def _later_starts(hours: Sequence[WeeklyHours], now: datetime) -> Iterator[datetime]:
+    for each in hours:
+        midnight = now.astimezone(each.zone).replace(hour=0, minute=0, second=0, microsecond=0)
+        for day in (midnight + timedelta(days=days) for days in range(8)):
+            if day.weekday() in each.days and (start := day + timedelta(minutes=each.start)) > now:
+                yield start
+
+
+def _working_day(route: Route, routing: Routing, now: datetime) -> str:
+    """Return the route's local date during its working hours, and an empty string outside them."""
+    if hours := route.page_risks_outside:
+        return next((str(now.astimezone(each.zone).date()) for each in hours if now in each), "")
+    zones: list[tzinfo] = [each.zone for each in route.hours or ()]
+    if on_call := routing.on_call:
+        zones += (on_call.zone(name) for name in route.notify if name in on_call.schedules)
+    local = now.astimezone(next(iter(zones), UTC))
+    return str(local.date()) if local.hour in DAYTIME else ""

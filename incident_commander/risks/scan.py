@@ -1,0 +1,141 @@
+"""Scans the connected sources for risks at regular intervals. Only the leader runs this."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from ..analysis.risks import risk_of_defect
+from ..domain.ports import ChangesPort, SourceUnavailable
+from ..domain.risk import CapacityPort, TrackedRisk
+from ..domain.telemetry import Change, Window
+from ..response.workers import Workers
+from ..store import Database
+from ..store.risks import forget_outcomes, unscored_risks
+from .assessing import Reading, readings_of
+from .coverage import covered
+from .reading import HISTORY, MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
+from .tracking import MISSES_TO_LEAVE, track
+
+LOOK_SECONDS = 60.0
+"""How often the leader checks whether a scan is due, unless the interval is shorter."""
+READ_SECONDS = 600.0
+"""The time after which the scan gives up on a source, so that it reaches the others."""
+KEPT = timedelta(days=400)
+"""How long outcomes are kept at most. A yearly report needs them."""
+RESOURCES_AT_ONCE = 500
+
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class Scanner:
+    """Reads the sources, and keeps the stored risks up to date.
+
+    Attributes:
+        interval: The time between two scans of a source. If it is zero, nothing is scanned.
+        is_busy: Whether an investigation is queued or running. The scan waits for that, but at most for one interval.
+        after_scan: Starts the fixes that the policy allows.
+        retention: How long outcomes are kept.
+    """
+
+    database: Database
+    ports: Callable[[], tuple[CapacityPort, ...]]
+    changes: ChangesPort
+    workers: Workers
+    interval: timedelta
+    is_busy: Callable[[], bool]
+    after_scan: Callable[[], Awaitable[object]]
+    retention: timedelta = KEPT
+
+    @property
+    def look_seconds(self) -> float:
+        """The pause between two checks for a scan or a notice that is due."""
+        return min(LOOK_SECONDS, self.interval.total_seconds() / 2)
+
+    async def run(self) -> None:
+        """Scan until cancelled. If the scan is switched off, take the stored risks off the list instead."""
+        if not self.interval:
+            for _ in range(MISSES_TO_LEAVE):
+                await self._forget_except(())
+        while self.interval:
+            await asyncio.sleep(self.look_seconds)
+            await self.scan()
+
+    async def scan(self) -> None:
+        """Scan each source whose interval has passed."""
+        patience, scanned = time.monotonic() + self.interval.total_seconds(), False
+        for port in (ports := self.ports()):
+            async with self.database.read() as unit:
+                last = await progress_of(unit.values, port.scan_name)
+            if last.tried_at is None or abs(self.database.now() - last.tried_at) >= self.interval:
+                await self._make_way(patience)
+                progress, scanned = await self._attempt(port, last, patience), True
+                async with self.database.write() as unit:
+                    await put_progress(unit.values, port.scan_name, progress)
+                    await forget_outcomes(unit.values, self.database.now() - min(self.retention, KEPT))
+        await self._forget_except([port.scan_name for port in ports])
+        if scanned:
+            await self.after_scan()
+
+    async def _attempt(self, port: CapacityPort, last: Progress, patience: float) -> Progress:
+        now = self.database.now()
+        try:
+            return await self._scan(port, last, now, patience)
+        except SourceUnavailable as error:
+            problem = problem_of(error.gaps)
+        except Exception as error:  # the other sources must still be scanned
+            _log.exception("source=<%s> | the scan for risks failed", port.scan_name)
+            problem = f"{type(error).__name__}; see the server's log"
+        return last.updated({"tried_at": now, "problem": problem})
+
+    async def _scan(self, port: CapacityPort, last: Progress, now: datetime, patience: float) -> Progress:
+        name, window = port.scan_name, Window(start=now - HISTORY, end=now)
+        async with self.database.read() as unit:
+            known = [each for each in await unscored_risks(unit.values) if each.source == name]
+            switches = await unit.values.get(SWITCHES) or {}
+        async with asyncio.timeout(READ_SECONDS):
+            if switches.get(name) is False or not is_scanned(switches, name, await port.scan_cost(MOST_QUERIES)):
+                await self._store(known, {}, now)
+                return Progress(cursor=last.cursor, tried_at=now, scanned_at=last.scanned_at)
+            read = await port.capacities(window, MOST_QUERIES, last.cursor)
+            ids = {each.id for each in read.found}
+            again = tuple({each.locator: None for each in known if each.defect is None and each.id not in ids})
+            capacities = (*read.found, *(await port.capacities_of(again, window) if again else ()))
+        defects = {risk.id: risk for risk in (risk_of_defect(each, name, now) for each in read.defects)}
+        confirmed = {*last.defects, *(each.id for each in known)}
+        readings = {key: Reading(risk) for key, risk in defects.items() if key in confirmed}
+        found_at, changes = {each.id: each.found_at for each in known}, await self._changes(window)
+        for start in range(0, len(capacities), RESOURCES_AT_ONCE):
+            await self._make_way(patience)
+            batch = capacities[start : start + RESOURCES_AT_ONCE]
+            readings |= (await self.workers.run(readings_of, batch, found_at, now, changes)).value
+        await self._store(known, readings, now)
+        problem = problem_of(read.gaps)
+        return Progress(cursor=read.cursor, tried_at=now, scanned_at=now, problem=problem, defects=tuple(defects))
+
+    async def _store(self, known: Sequence[TrackedRisk], readings: dict[str, Reading], now: datetime) -> None:
+        async with self.database.read() as unit:
+            hidden = await covered(unit, [each.risk for each in readings.values() if each.risk])
+        for key, reading in ({each.id: Reading() for each in known} | readings).items():
+            await asyncio.sleep(0)  # SQLite is used in the event loop, and a page must not wait for the write lock
+            async with self.database.write() as unit:
+                await track(unit, key, reading, now, is_covered=key in hidden)
+
+    async def _forget_except(self, sources: Sequence[str]) -> None:
+        """Treat the risks of sources that are no longer connected as unreadable."""
+        async with self.database.read() as unit:
+            orphans = [each for each in await unscored_risks(unit.values) if each.source not in sources]
+        await self._store(orphans, {}, self.database.now())
+
+    async def _changes(self, window: Window) -> tuple[Change, ...]:
+        try:
+            return await self.changes.changes(window)
+        except SourceUnavailable:  # no change was ever reported, so the evidence mentions no release
+            return ()
+
+    async def _make_way(self, patience: float) -> None:
+        while self.is_busy() and (left := patience - time.monotonic()) > 0:
+            await asyncio.sleep(min(left, 0.5))

@@ -1,0 +1,81 @@
+"""Follows a risk from the scan that finds it to the scan that scores it."""
+
+from datetime import datetime, timedelta
+
+from ..domain.event import INSTALLATION
+from ..domain.risk import Risk, RiskStatus, TrackedRisk
+from ..store import Unit
+from ..store.manual_changes import append
+from ..store.risks import add_outcome, delete_risk, open_risk, put_risk
+from .assessing import Reading
+
+PREVENTED_PROBABILITY = 0.8
+MISSES_TO_LEAVE = 3
+"""The number of scans in a row that must miss a risk before it leaves the list, so that it does not flap."""
+WAIT_FOR_DATA = timedelta(days=2)
+"""How long after its deadline a risk waits for missing data, before it is closed without being counted."""
+
+_ACTOR = "prediction"
+_RECORDED = {"id", "service", "metric", "subject", "what", "expected_at", "probability", "status", "fixed_by"}
+
+
+async def track(unit: Unit, risk_id: str, reading: Reading, now: datetime, *, is_covered: bool = False) -> None:
+    """Store, update or score a risk. `is_covered` says that an open incident is about the same problem."""
+    before = await open_risk(unit.values, risk_id)
+    if before is None:
+        if reading.risk is not None and not is_covered:
+            risk = _updated(TrackedRisk(**dict(reading.risk), found_at=now, due_at=_deadline(reading.risk)), reading)
+            await put_risk(unit.values, risk)
+            await append(unit, INSTALLATION, "risk.found", _ACTOR, risk.model_dump(mode="json", include=_RECORDED))
+        return
+    risk = _updated(before, reading)
+    risk = risk.updated({"is_listed": False}) if is_covered else risk
+    if risk.defect is not None:
+        is_over = risk.misses >= MISSES_TO_LEAVE
+    elif is_over := (status := _status(before, reading, now)) != "open":
+        await _record(unit, before.updated({"status": status}), now)
+        if status == "passed" and reading.risk is not None:  # it stays in the list, and its new forecast is scored too
+            again = {"due_at": _deadline(reading.risk), "fix": None, "fixed_at": None, "fixed_by": ""}
+            risk, is_over = _updated(risk.updated(again), reading).updated({"is_listed": not is_covered}), False
+    if is_over:
+        await delete_risk(unit.values, risk_id)
+    elif risk != before:
+        await put_risk(unit.values, risk)
+
+
+def _updated(risk: TrackedRisk, reading: Reading) -> TrackedRisk:
+    if (new := reading.risk) is None:
+        misses = min(risk.misses + 1, MISSES_TO_LEAVE)
+        stays = risk.is_listed and misses < MISSES_TO_LEAVE and risk.fixed_at is None
+        return risk.updated({"misses": misses, "is_listed": stays})
+    before_fix = risk.before_fix if risk.fixed_at else (new.probability, _deadline(new))
+    return risk.updated({**dict(new), "misses": 0, "is_listed": True, "before_fix": before_fix})
+
+
+def _deadline(risk: Risk) -> datetime:
+    """Return the end of the forecast's range. An open range is taken to end at twice the expected time."""
+    return risk.latest or risk.expected_at + (risk.expected_at - risk.at)
+
+
+def _was_fixed(risk: TrackedRisk) -> bool:
+    return risk.fixed_at is not None and risk.fixed_at <= (risk.due_at or _deadline(risk))
+
+
+def _status(risk: TrackedRisk, reading: Reading, now: datetime) -> RiskStatus:
+    if reading.has_crossed:
+        return "came_true"
+    due, is_likely = risk.due_at or _deadline(risk), False
+    if _was_fixed(risk) and risk.before_fix is not None:
+        due, is_likely = max(due, risk.before_fix[1]), risk.before_fix[0] >= PREVENTED_PROBABILITY
+    if now >= due and reading.known_until >= due.timestamp():
+        return "prevented" if is_likely else "passed"
+    return "unknown" if now > due + WAIT_FOR_DATA else "open"
+
+
+async def _record(unit: Unit, risk: TrackedRisk, now: datetime) -> None:
+    if risk.status == "prevented":
+        await add_outcome(unit.values, risk.id, "prevented", now)
+    elif risk.status != "unknown" and not _was_fixed(risk):
+        await add_outcome(unit.values, risk.id, "came_true" if risk.status == "came_true" else "false_warning", now)
+    facts = risk.model_dump(mode="json", include={*_RECORDED, "due_at", "before_fix", "fixed_at"})
+    await append(unit, INSTALLATION, "risk.scored", _ACTOR, facts)
