@@ -84,6 +84,10 @@ class Surveyor:
             await asyncio.wait([self._running], timeout=0 if self._inventory.topology.services else left)
         return self._inventory
 
+    async def latest(self) -> Inventory:
+        """Return the latest inventory, however old it is. Start a survey only if no services are known yet."""
+        return self._inventory if self._inventory.topology.services else await self.current()
+
     def close(self) -> None:
         """Cancel the running survey and the next one."""
         self._due_at = float("inf")

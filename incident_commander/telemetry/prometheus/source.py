@@ -4,6 +4,7 @@ import json
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from decimal import Decimal
 from functools import partial
 from pathlib import Path
 
@@ -12,6 +13,7 @@ import httpx
 from ...domain.alert import PRACTICE_RUN_LABEL, Alert
 from ...domain.breaker import Breaker
 from ...domain.ports import QueryFailed, SourceUnavailable
+from ...domain.risk import Capacities, Capacity
 from ...domain.telemetry import (
     AlertSignal,
     Details,
@@ -28,6 +30,7 @@ from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError, checked_user
 from ..source import SourceMisconfigured, SourceState, told
 from ..ttl_cache import TtlCache
+from .capacities import NAME, PAGE, POINTS, Scan
 from .client import PrometheusClient
 from .cloudwatch import with_resource_names
 from .connection import address_of, headers_of, matchers_of
@@ -43,6 +46,9 @@ from .signals import PrometheusSignals
 from .sigv4 import Signing, SigV4
 from .topology import PrometheusTopology
 from .trial import Trial, run_trial
+
+_AMP_USD_PER_SAMPLE = Decimal("0.10") / 10**9
+"""The price of queries in Amazon Managed Service for Prometheus: https://aws.amazon.com/prometheus/pricing/"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +108,9 @@ class PrometheusSource(HttpSource):
         self._discovery = Discovery(self._client, queries, world)
         self._signals = PrometheusSignals(self._client, world)
         self._topology = PrometheusTopology(self._client, queries, world, self._surveyor)
+        scanner = PrometheusClient(url, http, seconds, None, cloudwatch, at.is_saved)
+        self._scan = partial(Scan, scanner, queries, world, self._surveyor)
+        self._is_charged = signing is not None and not cloudwatch
         self._try = partial(run_trial, self._metrics, self._discovery, len(queries.metrics), _remedy_if_empty(at))
         self._trials = TtlCache[int, Trial](KEPT_SECONDS, most=1)
         self._failures = 0  # a trial from before a failed read proves nothing
@@ -158,6 +167,23 @@ class PrometheusSource(HttpSource):
     async def firings(self, window: Window) -> tuple[Firing, ...]:
         """Return the alert firing periods in a window of up to a day. See `read_firings`."""
         return await read_firings(self._client, self._match, window)
+
+    @property
+    def scan_name(self) -> str:
+        """The name of this source in the scan for risks."""
+        return NAME
+
+    async def scan_cost(self, most_queries: int) -> Decimal | None:
+        """Estimate the cost in USD of a scan that uses its whole budget. Only Amazon's service charges for queries."""
+        return most_queries * 2 * PAGE * POINTS * _AMP_USD_PER_SAMPLE if self._is_charged else None
+
+    async def capacities(self, window: Window, most_queries: int, cursor: str = "") -> Capacities:
+        """Read the history of the resources that have a limit or an expiry. CloudWatch's PromQL cannot list them."""
+        return Capacities() if self._client.cloudwatch else await self._scan().capacities(window, most_queries, cursor)
+
+    async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:
+        """Read some resources again. A resource that no longer exists is omitted."""
+        return await self._scan().capacities_of(locators, window) if locators else ()
 
     async def check(self, *, anew: bool = False) -> SourceState:
         """Check the source by running an investigation's queries. The result is cached for a minute.

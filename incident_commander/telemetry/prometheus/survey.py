@@ -87,7 +87,7 @@ async def take_survey(client: PrometheusClient, match: str, at: float, naming_la
     """
     names, listed = await client.names([f'{{{match},__name__=~".+"}}'], at - 2 * LOOK_BACK_SECONDS, at)
     warnings = list(listed)
-    measures = await asyncio.to_thread(_measures, names, await metadata_of(client))
+    measures = await asyncio.to_thread(measures_of, names, await metadata_of(client))
     of_roles, own, of_peers = await asyncio.to_thread(_chosen, measures)
 
     async def sample(wanted: Sequence[str], shape: Callable[[str], str]) -> list[Sample]:
@@ -149,7 +149,7 @@ def is_about_backends(name: str, measure: Measure) -> bool:
     return is_proxy and (measure.is_outbound or not {"service", "ingress"}.isdisjoint(measure.words))
 
 
-def _measures(names: frozenset[str], metadata: Mapping[str, Metadata]) -> dict[str, Measure]:
+def measures_of(names: frozenset[str], metadata: Mapping[str, Metadata]) -> dict[str, Measure]:
     """Interpret each metric. A histogram or a summary is listed under the name of its `_count` series."""
     measures = {}
     for name in sorted(names)[:MOST_NAMES]:

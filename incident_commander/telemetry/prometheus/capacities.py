@@ -1,0 +1,236 @@
+"""Reads a coarse history of the resources that have a limit or an expiry, one page of resources at a time."""
+
+import asyncio
+import json
+import math
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby
+
+import numpy as np
+
+from ...domain.base import ServiceName
+from ...domain.ports import SourceUnavailable
+from ...domain.risk import Capacities, Capacity
+from ...domain.telemetry import Gap, MetricSeries, Window
+from ..json_api import ApiError
+from .client import PrometheusClient, RangeSeries, partial_gaps
+from .families import Labels, instance_of
+from .inventory import Surveyor
+from .metrics import LONGEST_QUERY
+from .naming import Naming, escaped
+from .pace import INTERVAL, Pace
+from .queries import Queries
+from .resources import Resource, resources_among
+from .survey import measures_of, metadata_of, prefix_of
+
+NAME = "Prometheus"
+POINTS = 300
+PAGE = 200
+"""The maximum number of resources in a query. With their limits, the response has 120,000 samples."""
+
+_LIMIT = "ic_limit"
+_IMAGES = ("squashfs", "erofs", "iso9660", "overlay", "ramfs")
+"""The types of file system that are always full, or that only show the space of another one."""
+_OF_SCRAPE = ("job", "instance", "pod", "exported_pod", "endpoint", "metrics_path", "service", "node", "fstype")
+_EARLIEST_TIMESTAMP = 1e9
+_GROWN = 1.01
+
+
+class _BudgetSpent(Exception):
+    """The scan may send no more queries."""
+
+
+class Scan:
+    """One reading of a server's resources. Its queries run one after another.
+
+    Args:
+        client: A client that incidents do not use, so that its failures do not open their circuit breaker.
+    """
+
+    def __init__(self, client: PrometheusClient, queries: Queries, match: str, surveyor: Surveyor) -> None:
+        self._client, self._queries, self._match, self._surveyor = client, queries, match, surveyor
+        self._sent, self._most = 0, math.inf
+        self._gaps: list[Gap] = []
+
+    async def capacities(self, window: Window, most_queries: int, cursor: str) -> Capacities:
+        """Read resources from the cursor on, until the budget is spent. See `CapacityPort`."""
+        self._most, found = most_queries, list[Capacity]()
+        first_key, _, first_value = cursor.partition("\t")
+        try:
+            for key, resource in (await self._prepare(window)).items():
+                if key < first_key:
+                    continue
+                cursor = f"{key}\t{first_value if key == first_key else ''}"
+                try:
+                    listed = await self._range(resource.listing, self._end)
+                    members = [each.labels for each in listed if each.labels.get("fstype") not in _IMAGES]
+                    for value, label, page in _pages(resource, members, cursor.partition("\t")[2]):
+                        cursor = f"{key}\t{value}"
+                        found += await self._read(resource, label, page)
+                except ApiError as error:
+                    if error.down:
+                        raise
+                    self._gaps.append(_gap(error, f"{resource.metric} was not scanned: "))
+            cursor = ""
+        except _BudgetSpent:
+            cursor = cursor or "\t"
+        except ApiError as error:
+            if not found:
+                raise SourceUnavailable(_gap(error)) from error
+            self._gaps.append(_gap(error))
+        distinct = tuple({each.id: each for each in found}.values())
+        return Capacities(distinct, cursor=cursor, queries=self._sent, gaps=tuple(dict.fromkeys(self._gaps)))
+
+    async def capacities_of(self, locators: Sequence[str], window: Window) -> tuple[Capacity, ...]:
+        """Read the resources that earlier scans have found. See `CapacityPort`."""
+        wanted, found = [json.loads(each) for each in locators], list[Capacity]()
+        try:
+            for key, resource in (await self._prepare(window)).items():
+                for _, label, page in _pages(resource, [labels for of, labels in wanted if of == key], ""):
+                    found += await self._read(resource, label, page)
+        except ApiError as error:
+            raise SourceUnavailable(_gap(error)) from error
+        if self._gaps:  # a resource that is missing from a partial answer would appear to have been removed
+            raise SourceUnavailable(*self._gaps)
+        return tuple(found)
+
+    async def _prepare(self, window: Window) -> Mapping[str, Resource]:
+        """Find out how much history the server has, what its services are called, and which resources it knows."""
+        self._spend(3)
+        self._pace = Pace.of(await self._client.scalar(INTERVAL))
+        self._start = window.start.timestamp() + self._pace.ahead
+        self._end = math.floor(min(window.end.timestamp(), time.time()) + self._pace.ahead)
+        names, warnings = await self._client.names([f'{{{self._match},__name__=~".+"}}'], self._end - 3600, self._end)
+        self._gaps += partial_gaps("metrics", warnings)
+        metadata = await metadata_of(self._client)
+        while start := self._later_start(await self._range("count(up{$match})", self._start), self._start, 0.8):
+            self._start = start
+        inventory = await self._surveyor.latest()
+        self._naming, topology = self._queries.naming.with_jobs(inventory.jobs), inventory.topology
+        self._services = topology.main_names()
+        self._machines = {alias.lower(): each.name for each in topology.machines for alias in each.aliases}
+        return await asyncio.to_thread(lambda: resources_among(measures_of(names, metadata), self._queries))
+
+    async def _read(self, resource: Resource, label: str, page: Sequence[Labels]) -> list[Capacity]:
+        """Read a page of resources. Read those that have only just appeared again, with a shorter step."""
+        found: dict[str, dict[bool, RangeSeries]] = {}
+        start, strict = self._start, set[str]()
+        if resource.is_cache:
+            policy = f'{{$match,__name__=~"{prefix_of(resource.metric)}_.*info",maxmemory_policy="noeviction"}}'
+            strict = {instance_of(each.labels) for each in await self._range(policy, self._end)}
+        while start and (not found or self._sent < self._most):
+            wanted = set(map(_identity, page))
+            for each in await self._range(_history_query(resource, label, page), start):
+                if each.values.size and (identity := _identity(each.labels)) in wanted:
+                    found.setdefault(identity, {})[_LIMIT in each.labels] = each
+            used = (sides[False] for identity, sides in found.items() if identity in wanted and False in sides)
+            young = [each for each in used if self._later_start([each], start, 0.1)]
+            page, start = [each.labels for each in young], self._later_start(young, start, 0.1)
+
+        def converted() -> list[Capacity]:
+            whole = (sides for sides in found.values() if False in sides and (True in sides or not resource.limit))
+            return [each for sides in whole for each in self._capacity(resource, sides[False], sides.get(True), strict)]
+
+        return await asyncio.to_thread(converted)
+
+    def _capacity(
+        self, resource: Resource, used: RangeSeries, limits: RangeSeries | None, strict: set[str]
+    ) -> Iterator[Capacity]:
+        """Yield the capacity, unless the resource has disappeared or its values are not what its name suggests."""
+        labels, times, values, unit = used.labels, used.timestamps, used.values, resource.unit
+        name = Naming(resource.named_by).service_of(labels) or self._naming.service_of(labels)
+        service = (self._machines if resource.metric.startswith("node_") else self._services).get(name.lower(), name)
+        limit = float(limits.values[-1]) if limits else 100.0
+        if resource.kind == "expiry":
+            if values[-1] > _EARLIEST_TIMESTAMP:  # zero means that the time is not known, and some use milliseconds
+                known = values > _EARLIEST_TIMESTAMP
+                times, values = times[known], (values / (1000 if values[-1] > 1e12 else 1) - times)[known]
+            elif unit == "days":
+                values = values * 86400
+            elif not unit or 2 * np.count_nonzero(np.diff(values) < 0) < values.size:
+                return
+            limit, unit = 0.0, "seconds"
+        if not service or limit < 0 or times[-1] <= self._end - self._step(self._start):
+            return
+        has_grown = limits is not None and limit > _GROWN * limits.values.min() > 0
+        place = {"namespace": labels["exported_namespace"]} if "exported_namespace" in labels else {}
+        times, instance = times - self._pace.ahead, instance_of(labels)
+        yield Capacity(
+            MetricSeries(ServiceName(service), resource.metric, unit, times, values, self._client.name, 0.0, instance),
+            resource.kind,
+            limit,
+            "below" if resource.kind == "expiry" else "above",
+            _subject(labels, service),
+            NAME,
+            json.dumps([resource.used, labels], sort_keys=True),
+            is_elastic=bool(has_grown) or (resource.is_cache and instance not in strict),
+            labels=tuple(sorted({**labels, **place}.items())),
+        )
+
+    def _later_start(self, series: Sequence[RangeSeries], start: float, share: float) -> float:
+        """Return where to begin if the series cover less than a share of the time since `start`, and otherwise 0."""
+        step = self._step(start)
+        later = min((float(each.timestamps[0]) - step for each in series if each.values.size), default=start)
+        return later if self._end - later < share * (self._end - start) and step > self._step(later) else 0.0
+
+    def _step(self, start: float) -> float:
+        return max(self._pace.interval, math.ceil((self._end - start) / (POINTS - 1)))
+
+    async def _range(self, query: str, start: float) -> list[RangeSeries]:
+        self._spend(1)
+        step, query = self._step(start), query.replace("$match", self._match)
+        answer = await self._client.range(query, self._end - max(0, self._end - start) // step * step, self._end, step)
+        self._gaps += partial_gaps("metrics", answer.warnings)
+        return list(answer.series)
+
+    def _spend(self, queries: int) -> None:
+        if self._sent + queries > self._most:
+            raise _BudgetSpent
+        self._sent += queries
+
+
+def _pages(resource: Resource, members: Sequence[Labels], first: str) -> Iterator[tuple[str, str, list[Labels]]]:
+    """Split resources by the label with the most values. Yield each page's first value, that label, and the page."""
+    names = sorted({name for each in members for name in each if name.isidentifier()} - {"__name__"})
+    label = max(names, key=lambda name: len({each.get(name) for each in members}), default="job")
+    room = LONGEST_QUERY // (resource.used + resource.limit).count("$match") - 500
+    page, length = list[Labels](), 0
+    ordered = sorted((each for each in members if each.get(label, "") >= first), key=lambda each: each.get(label, ""))
+    for value, group in groupby(ordered, key=lambda each: each.get(label, "")):
+        same, needed = list(group), len(json.dumps(escaped(value)))
+        if page and (len(page) + len(same) > PAGE or length + needed > room):
+            yield page[0].get(label, ""), label, page
+            page, length = [], 0
+        page, length = page + same, length + needed
+    if page:
+        yield page[0].get(label, ""), label, page
+
+
+def _history_query(resource: Resource, label: str, page: Sequence[Labels]) -> str:
+    """Return the query for a page's usage and limits. Usage is added up over the labels that the limit lacks."""
+    names = sorted({name for each in page for name in each} - {"__name__"})
+    values = {name: sorted({each.get(name, "") for each in page}) for name in names if name.isidentifier()}
+    chosen = (name for name in values if name == label or (len(values[name]) == 1 and len(values[name][0]) < 50))
+    matchers = (f"{name}=~{json.dumps('|'.join(map(escaped, values[name])), ensure_ascii=False)}" for name in chosen)
+    combined = f"{resource.combine} by ({','.join(name if name in values else json.dumps(name) for name in names)})"
+    query = f"{combined} ({resource.used})"
+    if resource.limit:
+        query += f' or label_replace({combined} ({resource.limit}), "{_LIMIT}", "1", "", "")'
+    return query.replace("$match", ",".join(("$match", *matchers)))
+
+
+def _identity(labels: Labels) -> str:
+    return repr(sorted(item for item in labels.items() if item[0] not in ("__name__", _LIMIT)))
+
+
+def _subject(labels: Labels, service: str) -> str:
+    """Name a resource within its service. A volume keeps its name when it moves to another node."""
+    skipped = (*_OF_SCRAPE, "device") if "mountpoint" in labels else _OF_SCRAPE
+    own = (labels[name] for name in sorted(labels) if name not in skipped and not name.startswith("container_label_"))
+    words = dict.fromkeys(("" if "persistentvolumeclaim" in labels else instance_of(labels), *own))
+    return " ".join(word for word in words if word not in ("", service))
+
+
+def _gap(error: ApiError, what: str = "") -> Gap:
+    return Gap(signal="metrics", reason=what + error.reason, remedy=error.remedy)

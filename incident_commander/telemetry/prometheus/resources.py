@@ -1,0 +1,129 @@
+"""Defines how to read each kind of resource that has a limit or an expiry, from what a server's metrics measure."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
+
+from ...analysis.meaning import Measure, pairs_among
+from ...domain.discovery.programs import program, program_named
+from ...domain.risk import RiskKind
+from .naming import Label
+from .queries import Queries
+from .readings import Reading, selected_names
+from .survey import prefix_of
+
+_KINDS: dict[str, RiskKind] = {"disk": "disk", "memory": "memory", "files": "descriptors", "connections": "connections"}
+_UTILIZATIONS: dict[str, RiskKind] = {
+    "memory_utilization": "memory",
+    "heap_utilization": "memory",
+    "connection_pool_utilization": "connections",
+    "open_fds_utilization": "descriptors",
+    "disk_utilization": "disk",
+}
+_HARMLESS = frozenset(("swap", "huge", "hugepages", "virtual", "vmalloc", "rate"))
+"""Words for amounts that may reach their limit without causing an outage."""
+_PARTS = "sum without (id,image,pool,conn_type,jvm_memory_pool_name)"
+"""Adds up the parts that share one limit, such as the generations of a heap."""
+
+
+@dataclass(frozen=True, slots=True)
+class Resource:
+    """The queries for one kind of resource. They still contain the `$match` placeholder.
+
+    Attributes:
+        limit: The query for the limit. If it is empty, `used` is a percentage or an expiry.
+        combine: The aggregation for series that describe the same resource.
+        listing: The query that returns one series for each resource, with the labels that identify it.
+        is_cache: Whether the program normally evicts data when the resource is full.
+    """
+
+    metric: str
+    kind: RiskKind
+    unit: str
+    used: str
+    limit: str = ""
+    combine: str = "sum"
+    listing: str = ""
+    named_by: tuple[Label, ...] = ()
+    is_cache: bool = False
+
+
+def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[str, Resource]:
+    """Return the resources that a server's metrics describe, each under a key that is the same in every scan."""
+    readings = [each for each in queries.readings if each.metric in _UTILIZATIONS and each.names & measures.keys()]
+    found = [_of_reading(each) for each in readings if each.part and selected_names(each.part)[0] in measures]
+    taken = {name for each in readings if each.part for name in each.names}
+    gauges = {name: each for name, each in measures.items() if "gauge" in each.tags and name not in taken}
+    for each in () if queries.replace else (*_with_limits(gauges), *_expiries(gauges)):
+        taken.update(selected_names(each.used))
+        found.append(replace(each, named_by=_named_by(each.metric, queries)))
+    found += [_of_reading(each) for each in readings if (each.max or each.mean) and each.names.isdisjoint(taken)]
+    recorded = _UTILIZATIONS.keys() & queries.recorded.keys() & measures.keys()
+    found += [Resource(name, _UTILIZATIONS[name], "percent", f"{name}{{$match}}") for name in recorded]
+    return dict(sorted({each.used: _listed(each) for each in reversed(found)}.items()))
+
+
+def _of_reading(reading: Reading) -> Resource:
+    """Use a definition from the queries file, which knows the pairs whose names have nothing in common."""
+    kind, named_by = _UTILIZATIONS[reading.metric], reading.named_by
+    if not reading.part:
+        percent = f"{reading.times:g} * ({reading.max or reading.mean})"
+        return Resource(reading.metric, kind, "percent", percent, named_by=named_by)
+    # A container's usage and its limit come from different exporters, which have only these labels in common.
+    grouped = "max by (cluster,namespace,pod,container)" if reading.per_container else _PARTS
+    name, unit = selected_names(reading.part)[0], "bytes" if kind in ("memory", "disk") else "count"
+    listing = f"{grouped} ({reading.whole}) > 0 < 1e18"
+    return Resource(name, kind, unit, reading.part, reading.whole, grouped.split()[0], listing, named_by)
+
+
+def _with_limits(gauges: Mapping[str, Measure]) -> Iterator[Resource]:
+    """Yield a resource for each limit that is paired with the amount that is free, or else the amount that is used."""
+    pairs = {each.second: each.first for each in pairs_among(gauges) if each.relation == "used and limit"}
+    spare = {name: each for name, each in gauges.items() if each.resource in ("disk", "memory")}
+    sizes = {
+        (each.without("ceiling", "size", "sum", "bytes"), "bytes" in each.tags): name
+        for name, each in spare.items()
+        if each.tags.isdisjoint(("idle", "used", "share"))
+    }
+    # What is `available` overrides what is `free`, which includes reserved blocks and excludes reclaimable memory.
+    for name, each in sorted(spare.items(), key=lambda item: "free" not in item[1].words):
+        size = sizes.get((each.without("idle", "size", "bytes"), "bytes" in each.tags))
+        if size and "idle" in each.tags and "idle" not in each.words:
+            pairs[size] = name
+    for limit, name in pairs.items():
+        measure, is_bytes = gauges[name], "bytes" in gauges[name].tags
+        kind = _KINDS.get(measure.resource or ("memory" if is_bytes else ""), "other")
+        is_soft = "heap" in measure.words and "ceiling" not in gauges[limit].tags  # a heap's total size grows with it
+        if is_soft or _HARMLESS.intersection(measure.words) or measure.tags.isdisjoint(("used", "idle", "bytes")):
+            continue
+        if kind == "disk" and not is_bytes and not {"files", "inodes"}.isdisjoint(measure.words):
+            kind = "inodes"
+        stores = program(program_named(prefix_of(name))).kind == "cache" and kind == "memory"
+        is_cache = stores or not {"cache", "cached", "buffer"}.isdisjoint(measure.words)
+        terms = (limit, name) if "idle" in measure.tags else (name,)
+        used, unit = " - ".join(f"{term}{{$match}}" for term in terms), "bytes" if is_bytes else "count"
+        yield Resource(" - ".join(terms), kind, unit, used, f"{limit}{{$match}}", is_cache=is_cache)
+
+
+def _expiries(gauges: Mapping[str, Measure]) -> Iterator[Resource]:
+    """Yield the gauges that may hold a time of expiry, or the days or seconds until then. Their values decide."""
+    for name, each in gauges.items():
+        words = set(each.words)
+        counts_days = "days" in words and not words.isdisjoint(("left", "remaining", "until"))
+        is_other = each.tags & {"setting", "last", "info", "many", "backlog", "period"} or words & {"ttl", "before"}
+        if (counts_days or "expiry" in each.tags) and not is_other:
+            unit = "days" if "days" in words else "seconds" if "time" in each.tags else ""
+            yield Resource(name, "expiry", unit, f"{name}{{$match}}")
+
+
+def _named_by(metric: str, queries: Queries) -> tuple[Label, ...]:
+    """Return the labels that name the service, if the metric is from an exporter that reports on other things."""
+    same = [each.named_by for each in queries.readings if prefix_of(metric) in map(prefix_of, each.names)]
+    return same[0] if same and all(same) else ()
+
+
+def _listed(resource: Resource) -> Resource:
+    """Add the usual listing. Programs report that there is no limit as zero, as -1 or as the largest integer."""
+    listing = f"({resource.limit}) > 0 < 1e18" if resource.limit else f"({resource.used})"
+    if resource.metric.startswith(("process_", "go_")):
+        listing += ' unless on (job,instance) {$match,__name__=~".+_exporter_build_info"}'
+    return replace(resource, listing=resource.listing or listing)
