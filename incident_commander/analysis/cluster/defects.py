@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ...domain.base import ServiceName
 from ...domain.cluster import ClusterState, Workload
@@ -13,7 +13,7 @@ from .checks import CHECKS
 from .checks.control_plane import is_component
 from .checks.operators import with_reports
 from .contrast import difference
-from .finding import CERTAIN, LATENT, Finding
+from .finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
 from .kubectl import on
 from .operators import Key, Operators
 from .rollouts import introduced_by
@@ -24,6 +24,8 @@ from .view import Cluster
 _CONNECTED = timedelta(hours=1)
 """Two problems are treated as unrelated if their start times differ by more than this."""
 _TOGETHER = timedelta(minutes=15)
+_LASTING, _LASTING_IF_POSSIBLE = timedelta(minutes=10), timedelta(minutes=30)
+"""How long a defect must have lasted to be a risk. Rollouts and new nodes cause brief failures that need no fix."""
 MOST_AFFECTED = 50
 """The maximum number of affected services that a defect lists."""
 
@@ -61,6 +63,23 @@ def defects_in(state: ClusterState, logs: Sequence[LogRecord] = (), *, latent: b
     """
     causes = causes_in(Cluster(state, logs))
     return tuple(each.defect for each in causes if (each.finding.certainty <= LATENT) == latent)
+
+
+def lasting(causes: Iterable[Cause], now: datetime) -> tuple[Defect, ...]:
+    """Return the defects that deserve attention without an alert, because they have an impact and have lasted.
+
+    A state that may be intended counts only if its start is known. Side notes never count.
+    """
+    return tuple(
+        each.defect
+        for each in causes
+        if (each.finding.certainty >= PROBABLE and now - each.defect.since >= _LASTING)
+        or (
+            each.finding.certainty >= POSSIBLE
+            and each.finding.is_dated
+            and now - each.defect.since >= _LASTING_IF_POSSIBLE
+        )
+    )
 
 
 def causes_in(cluster: Cluster) -> list[Cause]:

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Mapping, Sequence
 from dataclasses import dataclass, field
+from decimal import Decimal
 from pathlib import Path
 from typing import TypeVar
 
@@ -14,6 +15,7 @@ from ...domain.account import AccountState
 from ...domain.alert import Alert
 from ...domain.base import JsonObject, ServiceName
 from ...domain.ports import SourceUnavailable
+from ...domain.risk import Capacities, Capacity
 from ...domain.telemetry import (
     AlertSignal,
     Change,
@@ -46,6 +48,7 @@ from .pacing import Pacer
 from .place import LIMITS, Place
 from .rds import RdsFindings
 from .readings import load_readings
+from .scan.scanning import AwsScan
 from .state.reading import AwsState
 from .topology import AwsTopology
 from .xray import ServiceGraph, XRayTraces
@@ -131,6 +134,7 @@ class AwsSource:
         self._changes = changes
         self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
         self._state, self._lister = AwsState(place, inventory_cache, changes), lister
+        self._scan = AwsScan(place, inventory_cache, self._state)
         self._parts = (inventory_cache, lister, metrics, logs, alarms, databases, traces, changes, self._topology)
         self._last = LastSeen(f"AWS {place.name}")
         self._missing: dict[Signal, Sequence[Gap]] = {}
@@ -171,6 +175,23 @@ class AwsSource:
     async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
         """Return the state of the resources of some services and their neighbours, or of all if `services` is None."""
         return await self._state.resources(services, window)
+
+    @property
+    def scan_name(self) -> str:
+        """The name of this source in the scan for risks."""
+        return self._scan.name
+
+    async def scan_cost(self, most_queries: int) -> Decimal | None:
+        """Estimate the cost of one scan in USD from the inventory."""
+        return await self._scan.cost(most_queries)
+
+    async def capacities(self, window: Window, most_queries: int, cursor: str = "") -> Capacities:
+        """Return the history of the limits, and the defects, of as many resources as the budget allows."""
+        return await self._scan.capacities(window, most_queries, cursor)
+
+    async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:
+        """Read the history of some limits again."""
+        return await self._scan.capacities_of(locators, window)
 
     async def refresh(self) -> None:
         """Read the inventory, the topology and the lists of metrics and log groups, so that no incident waits for them.

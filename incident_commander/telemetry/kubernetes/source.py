@@ -4,9 +4,13 @@ import asyncio
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from decimal import Decimal
 
+from ...analysis.cluster.defects import causes_in, lasting
+from ...analysis.cluster.view import Cluster
 from ...domain.cluster import KINDS, ClusterState, Object
 from ...domain.ports import SourceUnavailable
+from ...domain.risk import Capacities, Capacity
 from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, Signal, Topology, Window
 from ...domain.texts.wording import counted, listed
 from ...kube.answers import Page
@@ -98,6 +102,26 @@ class KubernetesSource:
             return (await asyncio.to_thread(topology_of, state)).updated({"gaps": gaps})
 
         return await self._topology.get(None, read)
+
+    @property
+    def scan_name(self) -> str:
+        """The name of this source in the scan for risks."""
+        return f"Kubernetes {self._kube.name}"
+
+    async def scan_cost(self, most_queries: int) -> Decimal | None:
+        """Return None, because the API server does not charge for requests."""
+        return None
+
+    async def capacities(self, window: Window, most_queries: int, cursor: str = "") -> Capacities:
+        """Return the lasting defects. The checks compare objects with each other, so every scan reads all kinds."""
+        (state,) = states = await self.cluster()
+        defects = await asyncio.to_thread(lambda: lasting(causes_in(Cluster(state, ())), state.at))
+        gaps = states.gaps if isinstance(states, Incomplete) else ()
+        return Capacities(defects=defects, queries=len(self._mirrors), gaps=gaps)
+
+    async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:
+        """Return nothing, because the API server keeps no history of usage."""
+        return ()
 
     def seen(self) -> SourceState:
         """Return the last known state of the source, without making a request."""

@@ -48,6 +48,7 @@ class Account(ABC):
         scaling_activities: The activities of Application Auto Scaling, as its API returns them.
         group_activities: The activities of Auto Scaling groups, as their API returns them.
         target_health: The health of the tasks in every target group that is not in `health_by_target_group`.
+        quotas: The service quota of each usage metric, by the metric's name.
         decoys: The IDs of innocent changes. An answer that blames one of them is wrong.
     """
 
@@ -89,6 +90,7 @@ class Account(ABC):
         self.target_health = {"State": "healthy"}
         self.denied, self.cache_events, self.health_by_target_group = set(), [], {}
         self.scaling_activities, self.group_activities = [], []
+        self.quotas = {"ConcurrentExecutions": self.concurrency_limit}
         self.metrics, self.alarms, self.groups, self.route_tables = [], {}, {}, {}
         self.client, self.minute, self.is_listed = cache(self.client), cache(self.minute), cache(self.is_listed)
         emulator.accounts[self.key] = self

@@ -54,6 +54,11 @@ async def with_measures(
     ]
 
 
+def count_measures(resources: Sequence[Resource], survey: Survey) -> int:
+    """Return the number of metrics that `with_measures` reads in one request."""
+    return min(_A_REQUEST, sum(1 for each in resources for _ in _queries(each.id, survey)))
+
+
 def _queries(id: str, survey: Survey) -> Iterator[_Query]:
     entry = survey.entries[id]
     for measures in entry.kind.measures:

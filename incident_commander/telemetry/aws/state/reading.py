@@ -43,6 +43,30 @@ class AwsState:
         key = None if services is None else tuple(services), window.start.timestamp() // 60
         return await self._cache.get(key, lambda: self._read(services, window))
 
+    async def scanned(
+        self, services: Sequence[ServiceName], window: Window, most_calls: int
+    ) -> tuple[AccountState, int, list[Gap]]:
+        """Return the state of some services with only their own metrics, the number of requests, and any gaps."""
+        inventory = await self._inventory.inventory()
+        if inventory.survey is None:
+            raise SourceUnavailable(*inventory.gaps)
+        survey = inventory.survey.copy()
+        calls = Calls(self._place, survey.read, most_calls)
+        start = [each.id for each in inventory.state.resources if each.service in services]
+        links = await _walk(start, survey, calls, inventory.state, len(survey.entries) * 2)
+        resources = await asyncio.to_thread(survey.resources, links, inventory.names)
+        own, gaps = [each for each in resources if each.service in services], calls.gaps("account")
+        if not gaps and (unread := [each for each in own if not each.is_current]):
+            reason = f"{self._place.name}: the scan's budget of queries was spent before {unread[0].label} was read"
+            gaps.append(Gap(signal="account", reason=reason, remedy="run `incident-commander diagnose --aws`"))
+        try:
+            own = await with_measures(own, survey, self._place, window.start, window.end - _SETTLED)
+        except AwsError as error:
+            gaps.append(self._place.gap("account", error, "the metrics of the resources"))
+        every = (*own, *(each for each in resources if each.service not in services))
+        state = AccountState(survey.read.account, survey.read.region, window.end, every)
+        return state, most_calls - calls.left + 1, gaps
+
     def close(self) -> None:
         """Cancel running reads."""
         self._cache.close()

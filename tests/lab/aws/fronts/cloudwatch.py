@@ -3,7 +3,7 @@
 import json
 import time
 
-from wire import moment, seconds
+from wire import Refused, moment, seconds
 
 from .registry import METRIC_LAG, front, page
 
@@ -41,11 +41,22 @@ def samples(account, metric, stat, period, asked):
     )
 
 
+def service_quota(account, query, results):
+    """Return the quota of an earlier query's metric at each of that metric's times."""
+    usage = next(each for each in results if query["Expression"] == f"SERVICE_QUOTA({each['Id']})")
+    if (quota := account.quotas.get(usage["Label"])) is None:
+        raise Refused("ValidationError", "There is no service quota associated to this metric.")
+    return usage | {"Id": query["Id"], "Values": [float(quota)] * len(usage["Values"])}
+
+
 @front("cloudwatch", "GetMetricData")
 def get_metric_data(account, asked, call):
     results = []
     for query in asked["MetricDataQueries"]:
-        stat = query["MetricStat"]  # an expression is reported as a call that the emulator cannot answer
+        if query.get("Expression", "").startswith("SERVICE_QUOTA("):
+            results.append(service_quota(account, query, results))
+            continue
+        stat = query["MetricStat"]  # any other expression is reported as a call that the emulator cannot answer
         found = samples(account, stat["Metric"], stat["Stat"], stat["Period"], asked)[
             :: 1 if asked.get("ScanBy") == "TimestampAscending" else -1
         ]

@@ -1,0 +1,1 @@
+"""Scans an AWS account for risks: resources that are running out, and defects that no alert has reported."""
