@@ -5,7 +5,6 @@ from collections.abc import Sequence
 
 from ..domain.risk import Risk, RiskKind
 from ..store import Unit
-from ..store.risks import unscored_risks
 
 _ALERT_NAMES: dict[RiskKind, str] = {
     "disk": "disk|filesystem|volume|storage",
@@ -27,9 +26,8 @@ async def covered(unit: Unit, risks: Sequence[Risk]) -> set[str]:
     service's expiring certificate is still reported. A response that fixes a risk ahead of time covers nothing.
     """
     found: set[str] = set()
-    fixes = {each.fix for each in await unscored_risks(unit.values)} if risks else set()
     for incident in await unit.incidents.unfinished(practice=False) if risks else ():
-        services = set() if incident.id in fixes else set(incident.services)
+        services = set() if incident.risk else set(incident.services)
         own = [each for each in risks if services & {each.service, *(each.defect.affected if each.defect else ())}]
         alerts = await unit.alerts.of_incident(incident.id) if own else ()
         for risk in own:

@@ -18,13 +18,18 @@ _PROGRESS = "risk/progress/"
 
 
 class Progress(Value):
-    """The last scan of a source. `defects` has the IDs of the defects that it saw."""
+    """The last scan of a source.
+
+    Attributes:
+        defects, earlier_defects: The IDs of the defects seen in this pass over all resources, and in the one before.
+    """
 
     cursor: str = ""
     tried_at: UtcDatetime | None = None
     scanned_at: UtcDatetime | None = None
     problem: str = ""
     defects: tuple[str, ...] = ()
+    earlier_defects: tuple[str, ...] = ()
 
     @property
     def has_failed(self) -> bool:

@@ -13,7 +13,7 @@ from ..domain.risk import CapacityPort, TrackedRisk
 from ..domain.telemetry import Change, Window
 from ..response.workers import Workers
 from ..store import Database
-from ..store.risks import forget_outcomes, unscored_risks
+from ..store.risks import forget_outcomes, open_risks, unscored_risks
 from .assessing import Reading, readings_of
 from .coverage import covered
 from .reading import HISTORY, MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
@@ -47,7 +47,7 @@ class Scanner:
     workers: Workers
     interval: timedelta
     is_busy: Callable[[], bool]
-    after_scan: Callable[[], Awaitable[object]]
+    after_scan: Callable[[Sequence[TrackedRisk]], Awaitable[object]]
     retention: timedelta = KEPT
 
     @property
@@ -78,7 +78,9 @@ class Scanner:
                     await forget_outcomes(unit.values, self.database.now() - min(self.retention, KEPT))
         await self._forget_except([port.scan_name for port in ports])
         if scanned:
-            await self.after_scan()
+            async with self.database.read() as unit:
+                risks = await open_risks(unit.values)
+            await self.after_scan([each for each in risks if not each.misses])
 
     async def _attempt(self, port: CapacityPort, last: Progress, patience: float) -> Progress:
         now = self.database.now()
@@ -86,7 +88,7 @@ class Scanner:
             return await self._scan(port, last, now, patience)
         except SourceUnavailable as error:
             problem = problem_of(error.gaps)
-        except Exception as error:  # the other sources must still be scanned
+        except Exception as error:  # noqa: BLE001 - the other sources must still be scanned
             _log.exception("source=<%s> | the scan for risks failed", port.scan_name)
             problem = f"{type(error).__name__}; see the server's log"
         return last.updated({"tried_at": now, "problem": problem})
@@ -105,16 +107,25 @@ class Scanner:
             again = tuple({each.locator: None for each in known if each.defect is None and each.id not in ids})
             capacities = (*read.found, *(await port.capacities_of(again, window) if again else ()))
         defects = {risk.id: risk for risk in (risk_of_defect(each, name, now) for each in read.defects)}
-        confirmed = {*last.defects, *(each.id for each in known)}
+        confirmed, seen = (
+            {*last.earlier_defects, *last.defects, *(each.id for each in known)},
+            {*last.defects, *defects},
+        )
         readings = {key: Reading(risk) for key, risk in defects.items() if key in confirmed}
         found_at, changes = {each.id: each.found_at for each in known}, await self._changes(window)
         for start in range(0, len(capacities), RESOURCES_AT_ONCE):
             await self._make_way(patience)
             batch = capacities[start : start + RESOURCES_AT_ONCE]
             readings |= (await self.workers.run(readings_of, batch, found_at, now, changes)).value
-        await self._store(known, readings, now)
-        problem = problem_of(read.gaps)
-        return Progress(cursor=read.cursor, tried_at=now, scanned_at=now, problem=problem, defects=tuple(defects))
+        # One scan may check only some services, so a defect is missed only if a whole pass has not seen it.
+        await self._store(
+            [each for each in known if not (each.defect and (read.cursor or each.id in seen))], readings, now
+        )
+        done = last.updated(
+            {"cursor": read.cursor, "tried_at": now, "scanned_at": now, "problem": problem_of(read.gaps)}
+        )
+        ids_seen = tuple(sorted(seen))
+        return done.updated({"defects": ids_seen} if read.cursor else {"defects": (), "earlier_defects": ids_seen})
 
     async def _store(self, known: Sequence[TrackedRisk], readings: dict[str, Reading], now: datetime) -> None:
         async with self.database.read() as unit:
@@ -137,5 +148,5 @@ class Scanner:
             return ()
 
     async def _make_way(self, patience: float) -> None:
-        while self.is_busy() and (left := patience - time.monotonic()) > 0:
+        while self.is_busy() and (left := patience - time.monotonic()) > 0:  # noqa: ASYNC110 - the queue has no event
             await asyncio.sleep(min(left, 0.5))

@@ -12,7 +12,7 @@ from ..domain.risk import CapacityPort, RiskScore, TrackedRisk
 from ..store import Database
 from ..store.manual_changes import NotPossible, append
 from ..store.risks import open_risk, open_risks, put_risk, score
-from .reading import MOST_QUERIES, SWITCHES, is_scanned, problem_of, progress_of
+from .reading import MOST_QUERIES, SWITCHES, is_scanned, problem_of, progress_of, put_progress
 
 MONTH = timedelta(days=30)
 USUAL_INTERVAL = timedelta(minutes=15)
@@ -87,6 +87,8 @@ class RiskService:
             raise NotPossible(f"the cost of scanning {name} cannot be estimated: {problem_of(error.gaps)}") from error
         async with self._database.write() as unit:
             await unit.values.put(SWITCHES, {**(await unit.values.get(SWITCHES) or {}), name: on})
+            due = {"tried_at": None, "problem": ""}
+            await put_progress(unit.values, name, (await progress_of(unit.values, name)).updated(due))
             estimate = None if cost is None else str(cost)
             await append(unit, INSTALLATION, "scan.switched", by, {"source": name, "on": on, "monthly_usd": estimate})
         return await self._source(port)

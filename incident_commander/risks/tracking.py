@@ -35,7 +35,8 @@ async def track(unit: Unit, risk_id: str, reading: Reading, now: datetime, *, is
     elif is_over := (status := _status(before, reading, now)) != "open":
         await _record(unit, before.updated({"status": status}), now)
         if status == "passed" and reading.risk is not None:  # it stays in the list, and its new forecast is scored too
-            again = {"due_at": _deadline(reading.risk), "fix": None, "fixed_at": None, "fixed_by": ""}
+            unfixed = {"fix": None, "fixed_at": None, "fixed_by": ""} if _was_fixed(before) else {}
+            again = {"due_at": _deadline(reading.risk), **unfixed}
             risk, is_over = _updated(risk.updated(again), reading).updated({"is_listed": not is_covered}), False
     if is_over:
         await delete_risk(unit.values, risk_id)

@@ -1,0 +1,13 @@
+import pytest
+
+from ..paging.conftest import apprise_plugins as apprise_plugins
+from ..response.conftest import new_home as new_home
+from .installation import Installation
+
+
+@pytest.fixture
+async def site(new_home):
+    made = Installation(new_home())
+    await made.database.open()
+    yield made
+    await made.database.close()
