@@ -331,6 +331,20 @@ def forecast(
 
 
 @app.command()
+def risks(
+    seed: Annotated[int, typer.Option(min=0, help="The seed. The thresholds were chosen on even seeds.")] = 1,
+    services: Annotated[int, typer.Option(min=1, help="How many healthy services to simulate.")] = 100,
+    every_hours: Annotated[int, typer.Option(min=1, help="The hours between two scans of a healthy service.")] = 3,
+    as_json: Json = False,
+) -> None:
+    """Scan simulated services for two weeks, and count false risks and real risks that are reported in time."""
+    from .risks import risks_table, run_risks
+
+    scores = run_risks(seed, services, every_hours)
+    typer.echo(scores.model_dump_json(indent=2) if as_json else risks_table(scores))
+
+
+@app.command()
 def robustness(
     data: Annotated[Path | None, typer.Option(help="A folder of recorded incidents, instead of practice ones.")] = None,
     seeds: Annotated[int, typer.Option(min=1, help="How many seeds to run for each practice scenario.")] = 5,

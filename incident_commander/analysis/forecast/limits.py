@@ -45,6 +45,8 @@ _ERROR_GROWTH = 0.7
 
 It would be 0.5 for a random walk and 1 for a line with the wrong slope.
 """
+_SCATTER_QUANTILES = (0.25, 0.75)
+"""The part of the scatter that widens the interval. It was chosen on every other file of NAB, from the first."""
 _ROUNDING_STEPS = 1e-9
 
 
@@ -70,20 +72,45 @@ def time_to_limit(
     line = line_to_limit(times, sign * points, sign * limit, horizon_seconds)
     raw, step_seconds = on_grid(times, sign * points)
     long = raw.size >= FEWEST_VALUES
-    forecast = _by_paths(raw, step_seconds, sign * limit, horizon_seconds, line) if long else line
+    scatter = _lost_scatter(times, sign * points, raw, step_seconds)
+    forecast = _by_paths(raw, step_seconds, sign * limit, horizon_seconds, line, scatter) if long else line
     return replace(forecast, slope=sign * line.slope, level=sign * line.level)
 
 
-def _by_paths(raw: FloatArray, step_seconds: float, limit: float, horizon_seconds: float, line: Forecast) -> Forecast:
+def _lost_scatter(times: FloatArray, points: FloatArray, raw: FloatArray, step_seconds: float) -> tuple[float, float]:
+    """Return how far the samples lie below and above the medians that replace them when a long series is resampled.
+
+    The samples cross a limit at other times than their medians do, so the interval has to allow for this scatter.
+    """
+    if times.size <= _MOST_VALUES + 1:
+        return 0.0, 0.0
+    grid = times[-1] - step_seconds * np.arange(raw.size)[::-1]
+    residuals = running_median(points, 3) - np.interp(times, grid, running_median(raw, 3))
+    low, high = np.quantile(residuals, _SCATTER_QUANTILES)
+    return min(0.0, float(low)), max(0.0, float(high))
+
+
+def _by_paths(
+    raw: FloatArray, step_seconds: float, limit: float, horizon_seconds: float, line: Forecast,
+    scatter: tuple[float, float],
+) -> Forecast:  # fmt: skip
     """Forecast the crossing of an upper limit from evenly spaced values, float64[n_values]."""
     if float(np.median(raw[-3:])) >= limit:
         return Forecast(1.0, 0.0, 0.0, 0.0, line.slope, line.level)
     paths, chances = futures(raw, step_seconds, horizon_seconds)
     if not chances.size:
         return line
-    seconds = first_passages(paths, float(running_median(raw, 3)[-1]), limit) * (horizon_seconds / N_AHEAD)
-    # A crossing is only observed at a sample.
-    return forecast_of(seconds, chances, line.slope, line.level, slack=step_seconds)
+    begin = float(running_median(raw, 3)[-1])
+
+    def crossing(offset: float) -> Forecast:
+        seconds = first_passages(paths, begin, limit - offset) * (horizon_seconds / N_AHEAD)
+        # A crossing is only observed at a sample.
+        return forecast_of(seconds, chances, line.slope, line.level, slack=step_seconds)
+
+    low, high = scatter
+    if low == high:
+        return crossing(0.0)
+    return replace(crossing(0.0), earliest=crossing(high).earliest, latest=crossing(low).latest)
 
 
 def futures(values: FloatArray, step_seconds: float, horizon_seconds: float) -> tuple[FloatArray, FloatArray]:

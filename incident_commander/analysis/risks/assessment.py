@@ -1,6 +1,7 @@
 """Turns the history of a resource into a risk, and judges later whether the risk came true or was removed."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import numpy as np
@@ -116,13 +117,13 @@ def _forecast(growth: Growth, limit: float) -> Forecast | None:
     if growth.statistic is np.add:
         moving = moving / (ends + 1 - starts)
     found = time_to_limit(times[ends], moving - moving[-1] + growth.level, limit, "above", 2 * growth.horizon_seconds)
-    if found is None or not found.seconds or found.earliest is None or found.seconds > growth.horizon_seconds:
+    if found is None or not found.going_to or found.earliest is None:
         return None
-    # The moving statistic is smoother than the series, so its own interval is too narrow.
-    error = _LEAST_ERROR * found.seconds + float(np.median(np.abs(np.diff(values, 2)))) / growth.rate
-    earliest = max(0.0, min(found.earliest, found.seconds - error))
-    latest = None if found.latest is None else max(found.latest, found.seconds + error)
-    return Forecast(found.probability, found.seconds, earliest, latest, found.slope, found.level)
+    # The moving statistic is smoother than the series, so the interval is widened by the unevenness and the noise.
+    seconds, factor = (limit - growth.level) / growth.rate, 1 + _LEAST_ERROR + growth.unevenness
+    noise = float(np.median(np.abs(np.diff(values, 2)))) / growth.rate
+    latest = None if found.latest is None else max(found.latest, seconds * factor + noise)
+    return replace(found, seconds=seconds, earliest=min(found.earliest, seconds / factor), latest=latest)
 
 
 def _onset(times: FloatArray, values: FloatArray, growth: Growth) -> float:

@@ -21,6 +21,9 @@ _REACH, _LONG_REACH = 1.6, 3.0
 _EVEN, _UNEVEN = 0.55, 0.1
 """The smallest rise between two blocks as a share of the mean rise. It may be uneven if it far exceeds the noise."""
 _FAR = 6.0
+"""Growth far exceeds the noise if it is this many times larger."""
+_DRIFT = 3.0
+"""The rise from block to block must be this many times the median deviation of the earlier moves between blocks."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -32,6 +35,7 @@ class Growth:
         statistic: What grows in each block: `np.maximum` for peaks, `np.minimum` for troughs or `np.add` for means.
         level: The current value from which the growth continues.
         rate: The growth per second.
+        unevenness: The standard deviation of that rate from block to block, as a share of the rate.
     """
 
     times: FloatArray
@@ -40,6 +44,7 @@ class Growth:
     block_seconds: float
     level: float
     rate: float
+    unevenness: float
     horizon_seconds: float
 
 
@@ -54,7 +59,7 @@ def find_growth(times: FloatArray, values: FloatArray, limit: float) -> Growth |
     if not found and (adjusted := _without_daily_pattern(times, values)) is not None:
         found = list(_growths(times, adjusted, limit, DAY))
     soonest = min(((limit - each.level) / each.rate for each in found), default=0.0)
-    return next((each for each in found if (limit - each.level) / each.rate <= 1.3 * soonest), None)
+    return next((each for each in found if (limit - each.level) / each.rate <= 1.5 * soonest), None)
 
 
 def scale_of(values: FloatArray, limit: float) -> float:
@@ -70,7 +75,8 @@ def restarts(values: FloatArray, limit: float) -> list[int]:
     # The last sample before a restart can be up to one step below the limit.
     if not ends.any() or left[ends].min() > 0.01 * scale + np.clip(np.median(steps), 0.0, 0.03 * scale):
         return []
-    return [int(index) + 1 for index in np.flatnonzero(ends)]
+    stays_full = np.count_nonzero(left < 0.1 * scale) > np.count_nonzero(left < 0.3 * scale) / 2 + 1
+    return [] if stays_full else [int(index) + 1 for index in np.flatnonzero(ends)]
 
 
 def _growths(times: FloatArray, values: FloatArray, limit: float, shortest_seconds: float) -> Iterator[Growth]:
@@ -106,12 +112,10 @@ def _growth(
     if rises.min() < _UNEVEN * mean or rises.max() > 2.5 * mean or rise < 0.005 * scale_of(values, limit):
         return None
     earlier = _blocks(statistic, times[:-count], values[:-count], block)
-    is_long = earlier.size >= BLOCKS
-    climb = float((earlier - np.minimum.accumulate(earlier)).max()) if is_long else np.inf
-    if earlier.size and rise < 2 * climb:
-        swing, top = float(np.ptp(earlier)), float(earlier.max())
-        if curve[-1] < top + np.clip(0.4 * (limit - top), 0.15 * swing, 0.4 * swing):
-            return None
+    climb = float((earlier - np.minimum.accumulate(earlier)).max()) if earlier.size >= BLOCKS else np.inf
+    # Old peaks do not explain a rise that is much larger than every earlier one, unless it only refills a recent drop.
+    if not _stands_out(earlier[-BLOCKS:] if rise > 2 * climb else earlier, curve[-1], mean, limit):
+        return None
     times, values = times[-count:], values[-count:]
     falls, is_last = np.maximum.accumulate(values) - values, times > times[-1] - block
     is_plain = rise > _FAR * min(climb, 2 * float(falls.max()))
@@ -122,21 +126,31 @@ def _growth(
     level = float(values[is_last].max())
     if level - values[times < times[0] + block].max() < 0.5 * rise:
         level = curve[-1]
-    elif _has_stalled(times, falls):
+    elif _has_stalled(times, values):
         return None
-    rate = float(rises[-3:].mean())
+    rate = float(rises[1:].mean())
     is_straight = is_plain or rises.min() > 0.8 * mean
     horizon = min((reach if is_straight else _REACH) * BLOCKS * block, LONGEST_HORIZON_SECONDS)
-    slowing = min(1.0, float(rises[-2:].sum() / rises[:2].sum())) ** (1 / 3)
+    slowing = min(1.0, float(rises[-2:].sum() / (rises[1] + max(rises[0], rises[2])))) ** (1 / 3)
     ahead = rate * float((slowing ** np.linspace(1.5, 1.5 + horizon / block, 16)).mean()) * horizon / block
     if not level < limit <= level + ahead:
         return None
-    return Growth(times, values, statistic, block, level, rate / block, horizon)
+    return Growth(times, values, statistic, block, level, rate / block, float(rises[1:].std()) / rate, horizon)
 
 
-def _has_stalled(times: FloatArray, falls: FloatArray) -> bool:
+def _stands_out(earlier: FloatArray, latest: float, mean_rise: float, limit: float) -> bool:
+    """Return whether the growth has clearly left the range of the earlier blocks, and is faster than their drift."""
+    if earlier.size < 2:
+        return bool((earlier < latest).all())
+    swing, top, moves = float(np.ptp(earlier)), float(earlier.max()), np.diff(earlier)
+    if latest < top + min(max(0.4 * (limit - top), 0.15 * swing), 0.4 * swing):
+        return False
+    return moves.size < 3 or bool(mean_rise > _DRIFT * np.median(np.abs(moves - np.median(moves))))
+
+
+def _has_stalled(times: FloatArray, values: FloatArray) -> bool:
     """Return whether the wait for a new peak is much longer than any earlier wait."""
-    peaks = times[falls == 0]
+    peaks = times[np.diff(np.maximum.accumulate(values), prepend=-np.inf) > 0]
     return peaks.size < 2 or bool(times[-1] - peaks[-1] > 2 * np.diff(peaks).max())
 
 
