@@ -45,7 +45,7 @@ class FixAhead:
         """
         environment = await self.environments.environment(None)
         async with self.database.read() as unit:
-            risk = await open_risk(unit.values, risk_id) if risk_id.isprintable() else None
+            risk = await open_risk(unit.values, risk_id)
         action = await self.offered(risk) if risk else None
         async with self.database.write() as unit:
             if risk is None or (risk := await open_risk(unit.values, risk_id)) is None:

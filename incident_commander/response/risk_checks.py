@@ -1,25 +1,31 @@
 """Reads a risk again from its source: before the agents vote on its fix, and afterwards to verify the fix."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
 from datetime import datetime, timedelta
+
+import numpy as np
 
 from ..actions.catalogue import ActionSpec
 from ..agents.case import Case
-from ..analysis.risks import is_clear, risk_of_defect
+from ..analysis.risks import assess, is_clear, risk_of_defect
 from ..domain.findings import Defect
 from ..domain.incident import Incident
 from ..domain.plan import Check, CheckOutcome, Receipt
 from ..domain.ports import Environment, SourceUnavailable
-from ..domain.risk import Capacity, Risk
-from ..domain.telemetry import Window
+from ..domain.risk import Capacity, CapacityPort, Risk
+from ..domain.telemetry import Gap, Window
 from .observe import observe
 from .stage_context import StageContext
 
 HISTORY = timedelta(days=14)
 """How much history the agents see. It is as much as a scan reads."""
-FORECAST_SECONDS, DEFECT_SECONDS = 7200.0, 900.0
+FORECAST_SECONDS, DEFECT_SECONDS = 7200.0, 2100.0
 """The time allowed for a risk to go away after its action. A forecast needs enough new samples to show a trend."""
-DEFECT_QUERIES = 100
+DEFECT_QUERIES = 500
 """The budget of queries for finding out whether a defect is still there."""
+_LAST_LOOKS, _OVERLAP = timedelta(minutes=5), timedelta(minutes=5)
 
 
 class Unread(Exception):
@@ -43,7 +49,8 @@ async def risk_case(incident: Incident, risk: Risk, environment: Environment, no
     """Return the data that the agents see about a risk, as of `now`."""
     observations, impact = await observe(environment, now, now)
     try:
-        at_risk = await _read(risk, environment, Window(start=now - HISTORY, end=now))
+        read = _defect(risk, environment, now) if risk.defect else _capacity(risk, environment, now - HISTORY, now)
+        at_risk = await read
     except Unread:
         at_risk = None  # the agents say so, and vote against the fix
     return Case(incident, (), observations, impact, now, environment.policy.notices(now), at_risk=at_risk)
@@ -54,55 +61,72 @@ async def judge_risk(context: StageContext, check: Check, receipt: Receipt, now:
     risk, since = context.incident.risk, receipt.completed_at
     if risk is None:
         raise LookupError(f"{context.incident.id!r} has no risk to check")
-    observed, clear = None, None
+    left = since + timedelta(seconds=check.deadline_seconds) - now
+    if risk.defect is not None and left > _LAST_LOOKS:
+        return None  # a source reports a defect only once it has lasted, so one that came back would be missed
     try:
-        found = await _read(risk, context.environment, Window(start=since - _lead(since, now), end=now))
+        clear, observed, reason = await _is_gone(risk, context.environment, since, now)
     except Unread as error:
-        reason = str(error)
-    else:
-        if isinstance(found, Capacity):
-            clear = is_clear(found, since, now)
-            observed = float(found.series.values[-1]) if clear is not None else None
-            reason = _FORECAST[clear]
-        else:
-            clear, reason = (
-                found is None,
-                f"The defect is still there: {found.what}" if found else "The defect is gone.",
-            )
-    if not clear and now < since + timedelta(seconds=check.deadline_seconds):
+        clear, observed, reason = None, None, str(error)
+    if not clear and left > timedelta():
         return None
     return CheckOutcome(
         check=check, met=bool(clear), observed=observed, judged_at=now, reason=reason, seen=clear is not None
     )
 
 
-_FORECAST = {
-    True: "The forecast no longer crosses the limit.",
-    False: "The forecast still crosses the limit.",
-    None: "There is too little data since the action for a forecast.",
-}
+async def _is_gone(
+    risk: Risk, environment: Environment, since: datetime, now: datetime
+) -> tuple[bool | None, float | None, str]:
+    """Return whether a risk is gone, the resource's last value, and the reason. Raises Unread."""
+    if risk.defect is not None:
+        found = await _defect(risk, environment, now)
+        return found is None, None, f"The defect is still there: {found.what}" if found else "The defect is gone."
+    # The history has the growth to compare with, but is too coarse to show the minutes since the action.
+    old = (await _capacity(risk, environment, since - HISTORY, since)).series
+    new = await _capacity(risk, environment, min(since, now) - _OVERLAP, now)
+    before, after = old.timestamps <= since.timestamp(), new.series.timestamps > since.timestamp()
+    times = np.concatenate((old.timestamps[before], new.series.timestamps[after]))
+    values = np.concatenate((old.values[before], new.series.values[after]))
+    whole = replace(new, series=replace(new.series, timestamps=times, values=values))
+    clear = is_clear(whole, since, now)
+    if clear is None:
+        return None, None, "There is too little data since the action for a forecast."
+    if clear and assess(whole, now) is None:
+        return True, float(values[-1]), "The forecast no longer crosses the limit."
+    return False, float(values[-1]), "The forecast still crosses the limit."
 
 
-def _lead(since: datetime, now: datetime) -> timedelta:
-    """Return how much to read from before the action. A short window gets a fine resolution from the source."""
-    return max(abs(now - since), timedelta(minutes=10))
+async def _capacity(risk: Risk, environment: Environment, start: datetime, end: datetime) -> Capacity:
+    with _source(risk, environment) as port:
+        found = await port.capacities_of((risk.locator,), Window(start=start, end=end))
+    if (own := next((each for each in found if each.id == risk.id), None)) is None:
+        raise Unread(f"{risk.source} no longer reports this resource.")
+    return own
 
 
-async def _read(risk: Risk, environment: Environment, window: Window) -> Capacity | Defect | None:
-    """Return a risk's resource or defect as it is now, or None if the defect is gone. Raises Unread."""
+async def _defect(risk: Risk, environment: Environment, now: datetime) -> Defect | None:
+    """Return a risk's defect as it is now, or None if a complete reading of its source does not have it."""
+    cursor, gaps = "", list[Gap]()
+    while True:
+        with _source(risk, environment) as port:
+            read = await port.capacities(Window(start=now - _OVERLAP, end=now), DEFECT_QUERIES, cursor)
+        if own := [each for each in read.defects if risk_of_defect(each, risk.source, now).id == risk.id]:
+            return own[0]
+        gaps += read.gaps
+        if not (cursor := read.cursor):
+            break
+    if gaps:
+        raise Unread(f"{risk.source} could not be read completely: {gaps[0].reason}.")
+    return None
+
+
+@contextmanager
+def _source(risk: Risk, environment: Environment) -> Iterator[CapacityPort]:
     port = next((each for each in environment.capacities if each.scan_name == risk.source), None)
     if port is None:
         raise Unread(f"{risk.source} is no longer connected.")
     try:
-        if risk.defect is None:
-            for found in await port.capacities_of((risk.locator,), window):
-                if found.id == risk.id:
-                    return found
-            raise Unread(f"{risk.source} no longer reports this resource.")
-        read = await port.capacities(window, DEFECT_QUERIES)
+        yield port
     except SourceUnavailable as error:
         raise Unread(f"{risk.source} could not be read: {error}") from error
-    defect = next((each for each in read.defects if risk_of_defect(each, risk.source, window.end).id == risk.id), None)
-    if defect is None and read.gaps:
-        raise Unread(f"{risk.source} could not be read completely: {read.gaps[0].reason}.")
-    return defect

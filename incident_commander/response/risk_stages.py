@@ -8,10 +8,12 @@ from ..actions.catalogue import Catalogue, OutOfBounds
 from ..agents.cures import MORE_MEMORY, cure_for
 from ..agents.resolution import tell_a_person
 from ..agents.verification import guards_for_risk
+from ..domain.ballot import Round, Tally
 from ..domain.findings import Cure
 from ..domain.incident import Incident
 from ..domain.plan import ActionName, Argument, Plan
 from ..domain.ports import Environment, SourceUnavailable
+from ..domain.record import IncidentRecord
 from ..domain.risk import Risk
 from ..store import Database
 from ..store.risks import open_risk, put_risk
@@ -46,6 +48,14 @@ class RiskStages(Stages):
         await context.note("plans.proposed", "resolution", {"plans": plans})
         return "go_on"
 
+    async def _undecided(self, context: StageContext, outcome: Tally, opened: Round) -> Next:
+        """Give up after one round if an agent objects, because the fix of a risk can wait for a person."""
+        await context.flush()
+        if objections := _objections(context.record):
+            await context.set_status("escalated", objections)
+            return "stop"
+        return await super()._undecided(context, outcome, opened)
+
     async def execute(self, context: StageContext) -> Next:
         """Run the action, unless the risk was settled while the approval was pending."""
         if context.record.latest("action.requested") is None and await self._is_over(context):
@@ -77,11 +87,7 @@ class RiskStages(Stages):
                 await put_risk(unit.values, stored.updated(fixed))
 
     def _refusal(self, context: StageContext, plan: Plan) -> str:
-        if plan.action is not None:
-            return ""
-        judged = (each.ballot.judgement for each in context.record.ballots)
-        reasons = dict.fromkeys(each.reason for each in judged if each.choice == plan.digest)
-        return f"The agents voted against the fix. {' '.join(reasons)}"
+        return "" if plan.action else _objections(context.record)
 
     async def _skips_vote(self, context: StageContext) -> bool:
         return False
@@ -90,6 +96,13 @@ class RiskStages(Stages):
         if reason := await why_settled(self.database, context.incident):
             await context.set_status("closed", reason)
         return bool(reason)
+
+
+def _objections(record: IncidentRecord) -> str:
+    nothing = tell_a_person().digest
+    judged = (each.ballot.judgement for each in record.ballots)
+    reasons = dict.fromkeys(each.reason for each in judged if each.choice == nothing)
+    return f"The agents did not agree to the fix. {' '.join(reasons)}" if reasons else ""
 
 
 async def why_settled(database: Database, incident: Incident) -> str:
@@ -112,12 +125,10 @@ async def plan_for(risk: Risk, environment: Environment, catalogue: Catalogue) -
         arguments: dict[str, Argument] = {"reference": rollout} if name == "rollback" else {}
         arguments |= {"factor": MORE_MEMORY} if name == "raise_memory" else {}
         try:
-            restores = cure if spec.cure_only else None
-            action = (
-                catalogue.restoring(risk.service, restores)
-                if restores
-                else catalogue.action(name, risk.service, arguments)
-            )
+            if cure and spec.cure_only:
+                action = catalogue.restoring(risk.service, cure)
+            else:
+                action = catalogue.action(name, risk.service, arguments)
         except OutOfBounds:
             continue
         listing, kind = environment.listing, "unknown"

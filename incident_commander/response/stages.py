@@ -14,7 +14,7 @@ from ..agents.cures import identity
 from ..agents.supported import candidates
 from ..consensus.deliberation import BALLOT_LIFE, following, open_poll
 from ..consensus.tally import tally
-from ..domain.ballot import Certificate, QuorumRule, Round
+from ..domain.ballot import Certificate, QuorumRule, Round, Tally
 from ..domain.base import Digest
 from ..domain.findings import Diagnosis
 from ..domain.incident import TEST_SOURCE, IncidentStatus
@@ -222,6 +222,9 @@ class Stages:
             return "go_on"
         if await self._is_over(context):
             return "stop"
+        return await self._undecided(context, outcome, opened)
+
+    async def _undecided(self, context: StageContext, outcome: Tally, opened: Round) -> Next:
         if following(outcome, opened) == "again":
             return await _open_round(context, "disagreement", outcome.reason, opened.candidates)
         return await _escalate(context, outcome.reason)
