@@ -151,7 +151,7 @@ class Scan:
             elif not unit or 2 * np.count_nonzero(np.diff(values) < 0) < values.size:
                 return
             limit, unit = 0.0, "seconds"
-        if not service or limit < 0 or times[-1] <= self._end - self._step(self._start):
+        if not service or limit < 0 or times[-1] < self._end - self._step(self._start):
             return
         has_grown = limits is not None and limit > _GROWN * limits.values.min() > 0
         place = {"namespace": labels["exported_namespace"]} if "exported_namespace" in labels else {}

@@ -53,7 +53,7 @@ def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[s
     found = [_of_reading(each) for each in readings if each.part and selected_names(each.part)[0] in measures]
     taken = {name for each in readings if each.part for name in each.names}
     gauges = {name: each for name, each in measures.items() if "gauge" in each.tags and name not in taken}
-    for each in () if queries.replace else (*_with_limits(gauges), *_expiries(gauges)):
+    for each in () if queries.replace else (*_with_limits(gauges), *_expiries(measures)):
         taken.update(selected_names(each.used))
         found.append(replace(each, named_by=_named_by(each.metric, queries)))
     found += [_of_reading(each) for each in readings if (each.max or each.mean) and each.names.isdisjoint(taken)]
@@ -104,13 +104,13 @@ def _with_limits(gauges: Mapping[str, Measure]) -> Iterator[Resource]:
         yield Resource(" - ".join(terms), kind, unit, used, f"{limit}{{$match}}", is_cache=is_cache)
 
 
-def _expiries(gauges: Mapping[str, Measure]) -> Iterator[Resource]:
+def _expiries(measures: Mapping[str, Measure]) -> Iterator[Resource]:
     """Yield the gauges that may hold a time of expiry, or the days or seconds until then. Their values decide."""
-    for name, each in gauges.items():
-        words = set(each.words)
+    for name, each in measures.items():
+        words = set(each.words) if not name.endswith(("_total", "_count")) else set()
         counts_days = "days" in words and not words.isdisjoint(("left", "remaining", "until"))
         is_other = each.tags & {"setting", "last", "info", "many", "backlog", "period"} or words & {"ttl", "before"}
-        if (counts_days or "expiry" in each.tags) and not is_other:
+        if words and (counts_days or "expiry" in each.tags) and not is_other:
             unit = "days" if "days" in words else "seconds" if "time" in each.tags else ""
             yield Resource(name, "expiry", unit, f"{name}{{$match}}")
 

@@ -1,0 +1,36 @@
+"""The scan for risks stays quiet in the healthy periods of the recorded systems."""
+
+from datetime import timedelta
+
+import pytest
+
+from incident_commander.analysis.risks import assess
+from incident_commander.domain.risk import CapacityPort
+from incident_commander.domain.telemetry import Window
+
+from . import archive, systems
+from .connected import connected
+
+SCAN_SECONDS = 900
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("name", systems.names())
+async def test_no_risk_is_reported_before_a_fault_begins(name):
+    system, false, services, seconds, resources = systems.named(name), {}, set(), 0.0, 0
+    for scenario in archive.scenarios(system):
+        recording = archive.load(system, scenario)
+        end = recording.onset if recording.faults else recording.end
+        seconds += end - recording.start
+        for at in reversed(range(int(end), int(recording.start) + 120, -SCAN_SECONDS)):
+            async with connected(system, recording, at) as (sources, scene):
+                (port,) = (each for each in sources.every if isinstance(each, CapacityPort))
+                read = await port.capacities(Window(start=scene.now() - timedelta(days=14), end=scene.now()), 200)
+                assert (read.gaps, read.cursor) == ((), "")
+                services |= {each.series.service for each in read.found}
+                resources = max(resources, len(read.found))
+                risks = filter(None, (assess(each, scene.now()) for each in read.found))
+                false |= {(scenario, each.id): f"{scenario}: {each.metric}: {each.what}" for each in risks}
+    print(f"\n{name}: {len(false)} false, {len(services)} services, {resources} resources, {seconds / 3600:.1f} hours")
+    assert resources
+    assert not list(false.values())
