@@ -53,8 +53,8 @@ class FixAhead:
             earlier = await unit.incidents.find(risk.fix) if risk.fix else None
             if earlier and (not earlier.ended_at or await unit.ledger.newest_of(earlier.id, ("action.requested",), 1)):
                 return earlier.id
-            if risk.dismissed_by or risk.fixed_at:
-                raise NotPossible(f"the risk {risk_id!r} was dismissed or has already been fixed")
+            if risk.dismissed_by or risk.fixed_at or not risk.is_listed:
+                raise NotPossible(f"the risk {risk_id!r} was dismissed, was fixed or is no longer forecast")
             if action is None:
                 raise NotPossible(f"no action is set up that would remove this risk. {risk.advice}")
             record = await _record(risk, action, environment)
@@ -71,15 +71,20 @@ class FixAhead:
         now = await environment.clock.now()
         for risk in risks:
             is_snoozed = risk.snoozed_until is not None and risk.snoozed_until > now
-            if risk.status != "open" or risk.fix or risk.fixed_at or risk.dismissed_by or is_snoozed:
+            if not risk.is_listed or risk.fix or risk.fixed_at or risk.dismissed_by or is_snoozed:
                 continue
             plan = await plan_for(risk, environment, self.catalogue)
             if plan is None or plan.action is None:
                 continue
             decided = await self.gate.decide(await _record(risk, plan.action, environment), plan, environment)
             async with self.database.read() as unit:
-                is_unchanged = await open_risk(unit.values, risk.id) == risk
-            if decided.names_risks and decided.decision != "deny" and is_unchanged:
+                stored = await open_risk(unit.values, risk.id)
+            if (
+                decided.names_risks
+                and decided.decision != "deny"
+                and stored
+                and not (stored.fix or stored.dismissed_by)
+            ):
                 started.append(await self.start(risk.id, POLICY))
         return started
 

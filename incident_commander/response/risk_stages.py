@@ -113,6 +113,8 @@ async def why_settled(database: Database, incident: Incident) -> str:
         risk = await open_risk(unit.values, incident.risk.id)
     if risk is None or risk.fix != incident.id:
         return "The risk is no longer open."
+    if not risk.is_listed:
+        return "The risk is no longer forecast, or an incident now covers it."
     if risk.dismissed_by:
         return f"{risk.dismissed_by} dismissed the risk."
     return f"{risk.fixed_by} has already fixed the risk." if risk.fixed_at else ""
