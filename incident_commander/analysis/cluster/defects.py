@@ -73,12 +73,8 @@ def lasting(causes: Iterable[Cause], now: datetime) -> tuple[Defect, ...]:
     return tuple(
         each.defect
         for each in causes
-        if (each.finding.certainty >= PROBABLE and now - each.defect.since >= _LASTING)
-        or (
-            each.finding.certainty >= POSSIBLE
-            and each.finding.is_dated
-            and now - each.defect.since >= _LASTING_IF_POSSIBLE
-        )
+        if each.finding.certainty >= (POSSIBLE if each.finding.is_dated else PROBABLE)
+        and now - each.defect.since >= (_LASTING if each.finding.certainty >= PROBABLE else _LASTING_IF_POSSIBLE)
     )
 
 

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Awaitable, Mapping, Sequence
 from dataclasses import dataclass, field
-from decimal import Decimal
 from pathlib import Path
 from typing import TypeVar
 
@@ -15,7 +14,6 @@ from ...domain.account import AccountState
 from ...domain.alert import Alert
 from ...domain.base import JsonObject, ServiceName
 from ...domain.ports import SourceUnavailable
-from ...domain.risk import Capacities, Capacity
 from ...domain.telemetry import (
     AlertSignal,
     Change,
@@ -106,7 +104,7 @@ def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
     return tuple(found)
 
 
-class AwsSource:
+class AwsSource(AwsScan):
     """The metrics, logs, traces, changes and topology of one AWS account and region. Implements `Source`."""
 
     def __init__(
@@ -121,8 +119,7 @@ class AwsSource:
         changes: AwsChanges,
         rules: AlarmSignals,
     ) -> None:
-        self._place = place
-        self._inventory = inventory_cache
+        super().__init__(place, inventory_cache, AwsState(place, inventory_cache, changes))
         self._named: tuple[Topology, Names, Topology] | None = None
         self._metrics = metrics
         self._discovery = CloudWatchDiscovery(place, inventory_cache, lister, metrics)
@@ -133,8 +130,7 @@ class AwsSource:
         self._traces = traces
         self._changes = changes
         self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
-        self._state, self._lister = AwsState(place, inventory_cache, changes), lister
-        self._scan = AwsScan(place, inventory_cache, self._state)
+        self._lister = lister
         self._parts = (inventory_cache, lister, metrics, logs, alarms, databases, traces, changes, self._topology)
         self._last = LastSeen(f"AWS {place.name}")
         self._missing: dict[Signal, Sequence[Gap]] = {}
@@ -175,23 +171,6 @@ class AwsSource:
     async def resources(self, services: Sequence[ServiceName] | None, window: Window) -> tuple[AccountState, ...]:
         """Return the state of the resources of some services and their neighbours, or of all if `services` is None."""
         return await self._state.resources(services, window)
-
-    @property
-    def scan_name(self) -> str:
-        """The name of this source in the scan for risks."""
-        return self._scan.name
-
-    async def scan_cost(self, most_queries: int) -> Decimal | None:
-        """Estimate the cost of one scan in USD from the inventory."""
-        return await self._scan.cost(most_queries)
-
-    async def capacities(self, window: Window, most_queries: int, cursor: str = "") -> Capacities:
-        """Return the history of the limits, and the defects, of as many resources as the budget allows."""
-        return await self._scan.capacities(window, most_queries, cursor)
-
-    async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:
-        """Read the history of some limits again."""
-        return await self._scan.capacities_of(locators, window)
 
     async def refresh(self) -> None:
         """Read the inventory, the topology and the lists of metrics and log groups, so that no incident waits for them.

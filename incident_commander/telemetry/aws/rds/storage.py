@@ -49,7 +49,7 @@ async def storage_forecasts(
     for trend in _TRENDS:
         queries = [_query(key, db, trend) for key, db in sized.items()]
         asked = {"MetricDataQueries": queries, "StartTime": now - trend.past, "EndTime": now}
-        results = (await place.read_all(_Results, "cloudwatch", "GetMetricData", asked)).metric_data_results
+        results = (await place.read_all(MetricResults, "cloudwatch", "GetMetricData", asked)).metric_data_results
         for key, db in sized.items():
             pages = [each for each in results if each.id == key]
             if pages and pages[-1].status_code != "Complete":
@@ -69,7 +69,9 @@ class _Result(Pascal):
     values: tuple[float, ...] = ()
 
 
-class _Results(Pascal):
+class MetricResults(Pascal):
+    """A response of GetMetricData."""
+
     metric_data_results: tuple[_Result, ...] = ()
 
 

@@ -1,131 +1,160 @@
 """Divides an account into scans that fit a budget of queries, runs them, and estimates their cost."""
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import dataclass
-from datetime import timedelta
+from dataclasses import replace
+from datetime import datetime, timedelta
 from decimal import Decimal
 from typing import TypeVar
+
+import numpy as np
 
 from ....analysis.account.defects import causes_in
 from ....analysis.account.view import Account
 from ....analysis.cluster.defects import lasting
-from ....aws import AwsError
-from ....domain.base import ServiceName
+from ....aws import AwsError, BadAnswer, Pascal, Rejected
+from ....domain.base import JsonObject, ServiceName
+from ....domain.findings import Defect
 from ....domain.ports import SourceUnavailable
 from ....domain.risk import Capacities, Capacity
-from ....domain.telemetry import MetricSeries, Window
-from ..estate import Inventory
+from ....domain.telemetry import Window, from_epoch
+from ..cloudwatch import SETTLED_SECONDS
 from ..inventory import InventoryCache
 from ..place import Place
+from ..rds.storage import MetricResults
 from ..state.measures import count_measures
 from ..state.reading import AwsState
 from ..state.survey import Survey
-from .history import FINEST_SECONDS, histories
 from .limits import Limited, limited_in
 
-USD_PER_METRIC = Decimal("0.00001")
-"""The price of GetMetricData in most regions, which does not depend on the number of values."""
-_HOURLY_SECONDS, _CREDITS_SECONDS = 3600, 900
-"""The periods of a scan. Credits can run out within a few hours, so they need a shorter one."""
-_A_REQUEST = 24
-"""The number of metrics whose two weeks of five-minute values fit into one response of 100,800 values."""
-_CALLS_PER_SERVICE = 8
-"""A generous average of the calls that describe a service and what it uses."""
-_MEASURED = timedelta(hours=1)
+_USD_PER_METRIC = Decimal("0.00001")  # in most regions, for any number of values
+_HOURLY_SECONDS, _CREDITS_SECONDS, _FINEST_SECONDS = 3600, 900, 300  # credits can run out within a few hours
+_A_REQUEST = 24  # two weeks of this many metrics in the finest period fit into one response
+_CALLS_PER_SERVICE = 8  # a generous average of the calls that describe a service and what it uses
+_NO_QUOTA = ("no service quota associated", "does not support quota retrieval")
 
 T = TypeVar("T")
-
-
-@dataclass(frozen=True, slots=True)
-class _Plan:
-    """The requests for limits and the services to check, for each scan. The shorter of the two lists is repeated."""
-
-    inventory: Inventory
-    survey: Survey
-    requests: list[list[list[Limited]]]
-    services: list[list[ServiceName]]
-    calls: int
-
-    def metrics_per_scan(self) -> Decimal:
-        """Return the average number of metrics that a scan requests."""
-        limits = sum(bool(each.measured) for page in self.requests for some in page for each in some)
-        owned = ([each for each in self.inventory.state.resources if each.service in page] for page in self.services)
-        measures = sum(count_measures(each, self.survey) for each in owned)
-        return Decimal(limits) / len(self.requests) + Decimal(measures) / len(self.services)
+_Points = list[tuple[float, float]]
 
 
 class AwsScan:
-    """Scans one account and region. The methods are those of `CapacityPort`."""
+    """Scans one account and region. Implements `CapacityPort`."""
 
     def __init__(self, place: Place, inventory: InventoryCache, state: AwsState) -> None:
         self._place, self._inventory, self._state = place, inventory, state
-        self.name = f"CloudWatch in {place.name}"  # `place.name` changes when the account becomes known
+        self.scan_name = f"CloudWatch in {place.name}"  # `place.name` changes when the account becomes known
+        self._defects: tuple[Defect, ...] = ()
 
-    async def cost(self, most_queries: int) -> Decimal:
-        """Return the average cost of a scan in USD."""
-        return USD_PER_METRIC * await asyncio.to_thread((await self._plan(most_queries)).metrics_per_scan)
+    async def scan_cost(self, most_queries: int) -> Decimal | None:
+        """Return the average cost of a scan in USD, from the number of metrics that the scans request."""
+        survey, requests, services = await self._plan(most_queries)
+        resources = (await self._inventory.inventory()).state.resources
+        owned = ([each for each in resources if each.service in page] for page in services)
+        measures = await asyncio.to_thread(lambda: sum(count_measures(each, survey) for each in owned))
+        limits = sum(bool(metric) for page in requests for some in page for _, metric in some)
+        return _USD_PER_METRIC * (Decimal(limits) / len(requests) + Decimal(measures) / len(services))
 
-    async def capacities(self, window: Window, most_queries: int, cursor: str) -> Capacities:
-        """Run one scan. The cursor is the number of scans that have run since the first resource."""
-        plan, step = await self._plan(most_queries), int(cursor) if cursor.isdecimal() else 0
-        requests, services = plan.requests[step % len(plan.requests)], plan.services[step % len(plan.services)]
-        found, gaps = list[Capacity](), list(plan.inventory.gaps)
+    async def capacities(self, window: Window, most_queries: int, cursor: str = "") -> Capacities:
+        """Read one page of limits and check one page of services. The shorter list of pages starts again sooner."""
+        _, all_requests, all_services = await self._plan(most_queries)
+        step = int(cursor) if cursor.isdecimal() else 0
+        requests, services = all_requests[step % len(all_requests)], all_services[step % len(all_services)]
+        found, gaps = list[Capacity](), list((await self._inventory.inventory()).gaps)
         for some in requests:  # one at a time, so that an incident's requests do not wait
+            period = _CREDITS_SECONDS if some[0][0].kind == "credits" else _HOURLY_SECONDS
             try:
-                period = _CREDITS_SECONDS if some[0].kind == "credits" else _HOURLY_SECONDS
-                found += await self._read(some, window, period, plan.inventory)
+                found += await self._read(some, window, period)
             except AwsError as error:
                 gaps.append(self._place.gap("metrics", error, "the limits"))
-        recent = Window(start=window.end - _MEASURED, end=window.end)
-        state, calls, missing = await self._state.scanned(services, recent, plan.calls)
+        recent = Window(start=window.end - timedelta(hours=1), end=window.end)
+        state, calls, missing = await self._state.scanned(services, recent, max(0, most_queries - len(requests) - 1))
         causes = await asyncio.to_thread(causes_in, Account(state))
-        # Only the metrics of these services were read, so their neighbours are judged in their own scan.
+        # The other services keep the defects from their own page, because their metrics were not read.
+        others = {name for page in all_services for name in page}.difference(services)
         defects = lasting((each for each in causes if each.defect.service in services), state.at)
-        following = str(step + 1) if step + 1 < max(len(plan.requests), len(plan.services)) else ""
+        self._defects = defects = (*defects, *(each for each in self._defects if each.service in others))
+        following = str(step + 1) if step + 1 < max(len(all_requests), len(all_services)) else ""
         return Capacities(tuple(found), defects, following, len(requests) + calls, (*dict.fromkeys(gaps + missing),))
 
     async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:
-        """Read some limits in the shortest period, so that the effect of a fix shows soon."""
-        plan = await self._plan(0)
-        wanted = [each for page in plan.requests for some in page for each in some if each.locator in locators]
+        """Read some limits again in the finest period, so that the effect of a fix shows soon."""
+        _, requests, _ = await self._plan(0)
+        wanted = _requests([each for page in requests for some in page for each in some if each[0].locator in locators])
         try:
-            read = [await self._read(some, window, FINEST_SECONDS, plan.inventory) for some in _requests(wanted)]
+            return tuple([each for some in wanted for each in await self._read(some, window, _FINEST_SECONDS)])
         except AwsError as error:
             raise SourceUnavailable(self._place.gap("metrics", error, "the limits")) from error
-        return tuple(each for some in read for each in some)
 
-    async def _plan(self, most_queries: int) -> _Plan:
+    async def _plan(self, most_queries: int) -> tuple[Survey, list[list[list[Limited]]], list[list[ServiceName]]]:
+        """Return the pages of requests, which may take half of the budget, and the pages of services."""
         inventory = await self._inventory.inventory()
         if (survey := inventory.survey) is None:
             raise SourceUnavailable(*inventory.gaps)
-        limits = await asyncio.to_thread(lambda: sorted(limited_in(inventory, survey), key=lambda each: each.locator))
+        limits = await asyncio.to_thread(sorted, limited_in(inventory.state, survey), key=lambda each: each[0].locator)
         requests = _pages(_requests(limits), most_queries // 2)
-        calls = max(0, most_queries - len(requests[0]) - 1)
         services = sorted({each.service for each in inventory.state.resources if each.service})
-        return _Plan(inventory, survey, requests, _pages(services, calls // _CALLS_PER_SERVICE), calls)
+        return survey, requests, _pages(services, (most_queries - len(requests[0]) - 1) // _CALLS_PER_SERVICE)
 
-    async def _read(self, some: list[Limited], window: Window, period: int, inventory: Inventory) -> list[Capacity]:
-        source = await self._place.source("cloudwatch" if some[0].measured else "acm")
-        place = ("account", inventory.state.account), ("region", inventory.state.region)
-        return [
-            Capacity(
-                MetricSeries(each.service, each.metric, each.unit, times, values, source), each.kind, limit,
-                "above" if limit else "below", each.subject, self.name, each.locator, each.is_elastic, place,
-                each.cures,
-            )
-            for each, limit, times, values in await histories(self._place, some, window, period)
-        ]  # fmt: skip
+    async def _read(self, some: list[Limited], window: Window, period: int) -> list[Capacity]:
+        """Return the limits of one request with their history. A limit without data is omitted."""
+        place, (first, metric) = self._place, some[0]
+        if metric:
+            points = await _points(place, some, window, period)
+        else:
+            answer = await place.read(_Described, "acm", "DescribeCertificate", {"CertificateArn": first.locator})
+            some, expiry = [(replace(first, subject=answer.certificate.domain_name), {})], answer.certificate.not_after
+            points = {"q0": [(window.end.timestamp(), (expiry - window.end).total_seconds())] if expiry else []}
+        source, found = await place.source("cloudwatch" if metric else "acm"), []
+        labels = ("account", await place.account()), ("region", place.region)
+        for number, (each, _) in enumerate(some):
+            limit = max(points.get("quota") or [(0.0, each.limit)])[1]
+            if (own := points.get(f"q{number}")) and (limit or each.direction == "below"):
+                times, values = np.array(sorted(own)).T
+                series = replace(each.series, timestamps=times, values=values, source=source)
+                found.append(replace(each, series=series, limit=limit, source=self.scan_name, labels=labels))
+        return found
+
+
+async def _points(place: Place, some: list[Limited], window: Window, period: int) -> dict[str, _Points]:
+    """Return the worst value of each period, dated at the period's end, for the queries `q0`, `q1`... and `quota`."""
+    queries: list[JsonObject] = []
+    for number, (each, metric) in enumerate(some):
+        stat = "Minimum" if each.direction == "below" else "Maximum"
+        queries.append({"Id": f"q{number}", "MetricStat": {"Metric": metric, "Period": period, "Stat": stat}})
+        queries += [{"Id": "quota", "Expression": "SERVICE_QUOTA(q0)"}] if each.kind == "quota" else []
+    end = (window.end.timestamp() - SETTLED_SECONDS) // _FINEST_SECONDS * _FINEST_SECONDS
+    start = end - max(1, window.seconds // period) * period
+    asked = {"MetricDataQueries": queries, "StartTime": from_epoch(start), "EndTime": from_epoch(end)}
+    try:
+        results = (await place.read_all(MetricResults, "cloudwatch", "GetMetricData", asked)).metric_data_results
+    except Rejected as error:
+        if any(each in str(error) for each in _NO_QUOTA):  # this region does not have the quota
+            return {}
+        raise
+    if failed := set({each.id: each.status_code for each in results}.values()) - {"Complete"}:
+        raise BadAnswer("cloudwatch:GetMetricData", "", f"CloudWatch returned incomplete data ({min(failed)})")
+    points = defaultdict[str, _Points](list)
+    for result in results:
+        points[result.id] += zip((at.timestamp() + period for at in result.timestamps), result.values, strict=False)
+    return points
 
 
 def _requests(limits: Sequence[Limited]) -> list[list[Limited]]:
     """Group limits into requests. A quota is read alone, because AWS rejects a whole request for one that it lacks."""
-    alone = [[each] for each in limits if each.kind in ("quota", "expiry")]
-    credits = [each for each in limits if each.kind == "credits"]
-    others = [each for each in limits if each.kind not in ("quota", "expiry", "credits")]
-    return [*filter(None, (*_pages(credits, _A_REQUEST), *_pages(others, _A_REQUEST))), *alone]
+    sizes = {"credits": _A_REQUEST, "disk": _A_REQUEST, "connections": _A_REQUEST}
+    kinds = dict.fromkeys(each.kind for each, _ in limits)
+    return [some for kind in kinds for some in _pages([e for e in limits if e[0].kind == kind], sizes.get(kind, 1))]
 
 
 def _pages(items: Sequence[T], size: int) -> list[list[T]]:
-    """Split items into at least one page, with room for at least one item on each."""
     return [list(items[first : first + max(1, size)]) for first in range(0, len(items) or 1, max(1, size))]
+
+
+class _Certificate(Pascal):
+    domain_name: str = ""
+    not_after: datetime | None = None
+
+
+class _Described(Pascal):
+    certificate: _Certificate
