@@ -144,12 +144,15 @@ async def test_an_autoscaler_at_its_maximum_and_a_node_under_pressure_are_defect
     try:
         async with reading(team.cluster()) as source:
             (state,) = await source.cluster()
+            scanned = await source.capacities(hour(), 100)
+            assert (source.scan_name, await source.scan_cost(100)) == ("Kubernetes prod", None)
     finally:
         team.patch("nodes", "node-a/status", status={"conditions": [pressure | {"status": "False"}]})
     found = {each.service: each for each in defects_in(replace(state, at=state.at + timedelta(hours=1)))}
     assert "low on disk space" in found["node-a"].what
     assert found["node-a"].since == datetime(2020, 1, 2, 3, 4, 5, tzinfo=UTC)
     assert "at its maximum of 2 replicas" in found["checkout"].what
+    assert [each.service for each in scanned.defects] == ["node-a"]  # the autoscaler has only just reached its maximum
 
 
 async def test_the_log_of_a_crash_loop_from_before_the_window_does_not_look_new(team: Team) -> None:

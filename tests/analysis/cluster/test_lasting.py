@@ -1,0 +1,43 @@
+"""Which defects of a cluster are risks when nothing alerts."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from incident_commander.analysis.cluster.defects import causes_in, lasting
+from incident_commander.analysis.cluster.view import Cluster
+from incident_commander.telemetry.case_folder.cluster import read_clusters
+from tests.lab.eks import CASES
+
+from .shop import Shop
+
+
+def risks_in(state):
+    return [each.service for each in lasting(causes_in(Cluster(state, ())), state.at)]
+
+
+def state_of(case, folder):
+    case.write(folder / case.name)
+    return read_clusters(list((folder / case.name).rglob("kubernetes*.json")), folder).clusters[0]
+
+
+@pytest.mark.parametrize(("minutes", "expected"), [(3, []), (12, ["web"])])
+def test_a_failure_is_a_risk_after_ten_minutes(minutes, expected):
+    shop = Shop()
+    shop.waiting("web", "ImagePullBackOff", "manifest unknown", minutes=minutes)
+    assert risks_in(shop.state()) == expected
+
+
+def test_a_state_that_may_be_intended_is_a_risk_after_half_an_hour(tmp_path):
+    state = state_of(next(each for each in CASES if each.name == "certificate-renewal-denied"), tmp_path)
+    (cause,) = causes_in(Cluster(state, ()))
+    found = [lasting([cause], cause.defect.since + timedelta(minutes=minutes)) for minutes in (29, 30)]
+    assert found == [(), (cause.defect,)]
+    undated = replace(cause, finding=replace(cause.finding, is_dated=False))
+    assert lasting([undated], state.at + timedelta(days=1)) == ()
+
+
+@pytest.mark.full
+def test_unusual_but_healthy_clusters_have_no_risk(tmp_path):
+    assert [risks_in(state_of(each, tmp_path)) for each in CASES if not each.services] == [[]] * 20
