@@ -46,6 +46,7 @@ from .pacing import Pacer
 from .place import LIMITS, Place
 from .rds import RdsFindings
 from .readings import load_readings
+from .scan.scanning import AwsScan
 from .state.reading import AwsState
 from .topology import AwsTopology
 from .xray import ServiceGraph, XRayTraces
@@ -103,7 +104,7 @@ def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
     return tuple(found)
 
 
-class AwsSource:
+class AwsSource(AwsScan):
     """The metrics, logs, traces, changes and topology of one AWS account and region. Implements `Source`."""
 
     def __init__(
@@ -118,8 +119,7 @@ class AwsSource:
         changes: AwsChanges,
         rules: AlarmSignals,
     ) -> None:
-        self._place = place
-        self._inventory = inventory_cache
+        super().__init__(place, inventory_cache, AwsState(place, inventory_cache, changes))
         self._named: tuple[Topology, Names, Topology] | None = None
         self._metrics = metrics
         self._discovery = CloudWatchDiscovery(place, inventory_cache, lister, metrics)
@@ -130,7 +130,7 @@ class AwsSource:
         self._traces = traces
         self._changes = changes
         self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
-        self._state, self._lister = AwsState(place, inventory_cache, changes), lister
+        self._lister = lister
         self._parts = (inventory_cache, lister, metrics, logs, alarms, databases, traces, changes, self._topology)
         self._last = LastSeen(f"AWS {place.name}")
         self._missing: dict[Signal, Sequence[Gap]] = {}
