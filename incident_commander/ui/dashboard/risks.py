@@ -51,7 +51,7 @@ def _risk(row: RiskRow) -> rx.Component:
             rx.el.p(row.advice),
             rx.el.div(
                 rx.cond(row.offer != "", offer),
-                rx.cond(~row.is_fixed, _button("I fixed it", do="confirm-fix", risk=row.id, shown=row.headline)),  # type: ignore[arg-type]
+                rx.cond(~row.is_fixed, _button("I fixed it", do="confirm-fix", risk=row.id, shown=row.headline)),
                 _button("Snooze", do="snooze-risk", risk=row.id, shown=row.headline),
                 _button("Dismiss", handler=RiskState.command, do="dismiss-risk", risk=row.id),
                 class_name="buttons",
