@@ -25,6 +25,7 @@ from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.reading import Pages
 
 from ..api.test_operators import address
+from ..views.pages.test_risks import filling_disk, pages_with
 from .team import team_in
 
 assert app, "importing the pages defines every handler"
@@ -211,3 +212,11 @@ async def test_a_responder_for_a_team_lists_the_silences_of_its_services(team):
     for who, services_listed in ((client, {"Checkout"}), (team.operator, {"Checkout", "billing"})):
         listed = (await who.get("/api/silences")).raise_for_status().json()["silences"]
         assert {each["service"] for each in listed} == services_listed
+
+
+async def test_a_team_handles_only_the_risks_of_its_services_on_the_page(team, passes):
+    await pages_with(team, filling_disk("cart", 30), filling_disk("billing", 30))
+    client = await team.member("responder:@shop")
+    allowed = [await passes(client, "RiskState.command", risk=f"risk-{name}") for name in ("cart", "billing", "none")]
+    assert allowed == [True, False, False]
+    assert not await passes(client, "RiskState.switch")
