@@ -132,7 +132,8 @@ async def test_an_autoscaler_at_its_maximum_and_a_node_under_pressure_are_defect
     team.deploy()
     target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "checkout"}
     team.create("horizontalpodautoscalers", "web", scaleTargetRef=target, maxReplicas=2)
-    limited = {"type": "ScalingLimited", "status": "True", "reason": "TooManyReplicas", "lastTransitionTime": now()}
+    since = f"{hour().start:%Y-%m-%dT%H:%M:%SZ}"
+    limited = {"type": "ScalingLimited", "status": "True", "reason": "TooManyReplicas", "lastTransitionTime": since}
     team.patch("horizontalpodautoscalers", "web/status", status={"conditions": [limited]})
     pressure = {
         "type": "DiskPressure",
@@ -152,7 +153,7 @@ async def test_an_autoscaler_at_its_maximum_and_a_node_under_pressure_are_defect
     assert "low on disk space" in found["node-a"].what
     assert found["node-a"].since == datetime(2020, 1, 2, 3, 4, 5, tzinfo=UTC)
     assert "at its maximum of 2 replicas" in found["checkout"].what
-    assert [each.service for each in scanned.defects] == ["node-a"]  # the autoscaler has only just reached its maximum
+    assert [each.service for each in scanned.defects] == ["checkout"]  # the node has only just joined the cluster
 
 
 async def test_the_log_of_a_crash_loop_from_before_the_window_does_not_look_new(team: Team) -> None:
