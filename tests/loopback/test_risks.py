@@ -93,7 +93,9 @@ def _connections(servers):
     """Start PostgreSQL. Return a function that holds a share of its connections."""
     server, held = servers.stack.enter_context(postgres_server()), []
     url = server.url("postgres")
-    servers.export("orders-db", "postgres", DATA_SOURCE_NAME=f"{url}?sslmode=disable")
+    server.execute("CREATE ROLE monitoring LOGIN PASSWORD 'monitoring' IN ROLE pg_monitor")
+    source = f"postgresql://monitoring:monitoring@{url.rpartition('@')[2]}?sslmode=disable"
+    servers.export("orders-db", "postgres", DATA_SOURCE_NAME=source)
 
     def connect(share):
         while len(held) < share * CONNECTIONS:

@@ -35,6 +35,7 @@ _IMAGES = ("squashfs", "erofs", "iso9660", "overlay", "ramfs")
 _OF_SCRAPE = ("job", "instance", "pod", "exported_pod", "endpoint", "metrics_path", "service", "node", "fstype")
 _EARLIEST_TIMESTAMP = 1e9
 _GROWN = 1.01
+_FIRST_QUERIES = 3  # for the scrape interval, the names and the metadata
 
 
 class _BudgetSpent(Exception):
@@ -42,16 +43,11 @@ class _BudgetSpent(Exception):
 
 
 class Scan:
-    """One reading of a server's resources. Its queries run one after another.
-
-    Args:
-        client: A client that incidents do not use, so that its failures do not open their circuit breaker.
-    """
+    """One reading of a server's resources. It sends one query at a time, with a client that incidents do not use."""
 
     def __init__(self, client: PrometheusClient, queries: Queries, match: str, surveyor: Surveyor) -> None:
         self._client, self._queries, self._match, self._surveyor = client, queries, match, surveyor
-        self._sent, self._most = 0, math.inf
-        self._gaps: list[Gap] = []
+        self._sent, self._most, self._gaps = _FIRST_QUERIES, math.inf, list[Gap]()
 
     async def capacities(self, window: Window, most_queries: int, cursor: str) -> Capacities:
         """Read resources from the cursor on, until the budget is spent. See `CapacityPort`."""
@@ -97,7 +93,6 @@ class Scan:
 
     async def _prepare(self, window: Window) -> Mapping[str, Resource]:
         """Find out how much history the server has, what its services are called, and which resources it knows."""
-        self._spend(3)
         self._pace = Pace.of(await self._client.scalar(INTERVAL))
         self._start = window.start.timestamp() + self._pace.ahead
         self._end = math.floor(min(window.end.timestamp(), time.time()) + self._pace.ahead)
@@ -127,12 +122,8 @@ class Scan:
             used = (sides[False] for identity, sides in found.items() if identity in wanted and False in sides)
             young = [each for each in used if self._later_start([each], start, 0.1)]
             page, start = [each.labels for each in young], self._later_start(young, start, 0.1)
-
-        def converted() -> list[Capacity]:
-            whole = (sides for sides in found.values() if False in sides and (True in sides or not resource.limit))
-            return [each for sides in whole for each in self._capacity(resource, sides[False], sides.get(True), strict)]
-
-        return await asyncio.to_thread(converted)
+        whole = (sides for sides in found.values() if False in sides and (True in sides or not resource.limit))
+        return [each for sides in whole for each in self._capacity(resource, sides[False], sides.get(True), strict)]
 
     def _capacity(
         self, resource: Resource, used: RangeSeries, limits: RangeSeries | None, strict: set[str]
@@ -158,15 +149,10 @@ class Scan:
         times, instance = times - self._pace.ahead, instance_of(labels)
         yield Capacity(
             MetricSeries(ServiceName(service), resource.metric, unit, times, values, self._client.name, 0.0, instance),
-            resource.kind,
-            limit,
-            "below" if resource.kind == "expiry" else "above",
-            _subject(labels, service),
-            NAME,
-            json.dumps([resource.used, labels], sort_keys=True),
+            resource.kind, limit, "below" if resource.kind == "expiry" else "above", _subject(labels, service), NAME,
+            locator=json.dumps([resource.used, labels], sort_keys=True), labels=tuple({**labels, **place}.items()),
             is_elastic=bool(has_grown) or (resource.is_cache and instance not in strict),
-            labels=tuple(sorted({**labels, **place}.items())),
-        )
+        )  # fmt: skip
 
     def _later_start(self, series: Sequence[RangeSeries], start: float, share: float) -> float:
         """Return where to begin if the series cover less than a share of the time since `start`, and otherwise 0."""
@@ -178,16 +164,12 @@ class Scan:
         return max(self._pace.interval, math.ceil((self._end - start) / (POINTS - 1)))
 
     async def _range(self, query: str, start: float) -> list[RangeSeries]:
-        self._spend(1)
-        step, query = self._step(start), query.replace("$match", self._match)
+        if self._sent >= self._most:
+            raise _BudgetSpent
+        self._sent, step, query = self._sent + 1, self._step(start), query.replace("$match", self._match)
         answer = await self._client.range(query, self._end - max(0, self._end - start) // step * step, self._end, step)
         self._gaps += partial_gaps("metrics", answer.warnings)
         return list(answer.series)
-
-    def _spend(self, queries: int) -> None:
-        if self._sent + queries > self._most:
-            raise _BudgetSpent
-        self._sent += queries
 
 
 def _pages(resource: Resource, members: Sequence[Labels], first: str) -> Iterator[tuple[str, str, list[Labels]]]:
@@ -213,7 +195,8 @@ def _history_query(resource: Resource, label: str, page: Sequence[Labels]) -> st
     values = {name: sorted({each.get(name, "") for each in page}) for name in names if name.isidentifier()}
     chosen = (name for name in values if name == label or (len(values[name]) == 1 and len(values[name][0]) < 50))
     matchers = (f"{name}=~{json.dumps('|'.join(map(escaped, values[name])), ensure_ascii=False)}" for name in chosen)
-    combined = f"{resource.combine} by ({','.join(name if name in values else json.dumps(name) for name in names)})"
+    by = ",".join(name if name in values else json.dumps(name) for name in names)
+    combined = f"{resource.grouping[:3] or 'sum'} by ({by})"
     query = f"{combined} ({resource.used})"
     if resource.limit:
         query += f' or label_replace({combined} ({resource.limit}), "{_LIMIT}", "1", "", "")'

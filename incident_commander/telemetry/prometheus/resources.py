@@ -12,13 +12,8 @@ from .readings import Reading, selected_names
 from .survey import prefix_of
 
 _KINDS: dict[str, RiskKind] = {"disk": "disk", "memory": "memory", "files": "descriptors", "connections": "connections"}
-_UTILIZATIONS: dict[str, RiskKind] = {
-    "memory_utilization": "memory",
-    "heap_utilization": "memory",
-    "connection_pool_utilization": "connections",
-    "open_fds_utilization": "descriptors",
-    "disk_utilization": "disk",
-}
+_OTHER_NAMES: dict[str, RiskKind] = {"heap": "memory", "connection_pool": "connections", "open_fds": "descriptors"}
+_UTILIZATIONS = {f"{name}_utilization": kind for name, kind in (_KINDS | _OTHER_NAMES).items()}
 _HARMLESS = frozenset(("swap", "huge", "hugepages", "virtual", "vmalloc", "rate"))
 """Words for amounts that may reach their limit without causing an outage."""
 _PARTS = "sum without (id,image,pool,conn_type,jvm_memory_pool_name)"
@@ -29,11 +24,7 @@ _PARTS = "sum without (id,image,pool,conn_type,jvm_memory_pool_name)"
 class Resource:
     """The queries for one kind of resource. They still contain the `$match` placeholder.
 
-    Attributes:
-        limit: The query for the limit. If it is empty, `used` is a percentage or an expiry.
-        combine: The aggregation for series that describe the same resource.
-        listing: The query that returns one series for each resource, with the labels that identify it.
-        is_cache: Whether the program normally evicts data when the resource is full.
+    Without a `limit`, `used` is a percentage or an expiry. `grouping` combines the series that share one limit.
     """
 
     metric: str
@@ -41,10 +32,16 @@ class Resource:
     unit: str
     used: str
     limit: str = ""
-    combine: str = "sum"
-    listing: str = ""
+    grouping: str = ""
     named_by: tuple[Label, ...] = ()
     is_cache: bool = False
+
+    @property
+    def listing(self) -> str:
+        """The query for one series of each resource. Programs report no limit as 0, -1 or the largest integer."""
+        query = f"{self.grouping}({self.limit}) > 0 < 1e18" if self.limit else self.used
+        exporters = ' unless on (job,instance) {$match,__name__=~".+_exporter_build_info"}'
+        return query + exporters if self.metric.startswith("process_") else query
 
 
 def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[str, Resource]:
@@ -55,24 +52,24 @@ def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[s
     gauges = {name: each for name, each in measures.items() if "gauge" in each.tags and name not in taken}
     for each in () if queries.replace else (*_with_limits(gauges), *_expiries(measures)):
         taken.update(selected_names(each.used))
-        found.append(replace(each, named_by=_named_by(each.metric, queries)))
-    found += [_of_reading(each) for each in readings if (each.max or each.mean) and each.names.isdisjoint(taken)]
+        # An exporter that reports on other things, such as machines or volumes, has its own labels for their names.
+        same = [known.named_by for known in queries.readings if prefix_of(each.metric) in map(prefix_of, known.names)]
+        found.append(replace(each, named_by=same[0] if same and all(same) else ()))
+    found += [_of_reading(each) for each in readings if each.max and each.names.isdisjoint(taken)]
     recorded = _UTILIZATIONS.keys() & queries.recorded.keys() & measures.keys()
     found += [Resource(name, _UTILIZATIONS[name], "percent", f"{name}{{$match}}") for name in recorded]
-    return dict(sorted({each.used: _listed(each) for each in reversed(found)}.items()))
+    return {each.used: each for each in sorted(reversed(found), key=lambda each: each.used)}
 
 
 def _of_reading(reading: Reading) -> Resource:
     """Use a definition from the queries file, which knows the pairs whose names have nothing in common."""
     kind, named_by = _UTILIZATIONS[reading.metric], reading.named_by
     if not reading.part:
-        percent = f"{reading.times:g} * ({reading.max or reading.mean})"
-        return Resource(reading.metric, kind, "percent", percent, named_by=named_by)
+        return Resource(reading.metric, kind, "percent", f"{reading.times:g} * ({reading.max})", named_by=named_by)
     # A container's usage and its limit come from different exporters, which have only these labels in common.
     grouped = "max by (cluster,namespace,pod,container)" if reading.per_container else _PARTS
     name, unit = selected_names(reading.part)[0], "bytes" if kind in ("memory", "disk") else "count"
-    listing = f"{grouped} ({reading.whole}) > 0 < 1e18"
-    return Resource(name, kind, unit, reading.part, reading.whole, grouped.split()[0], listing, named_by)
+    return Resource(name, kind, unit, reading.part, reading.whole, grouped, named_by)
 
 
 def _with_limits(gauges: Mapping[str, Measure]) -> Iterator[Resource]:
@@ -113,17 +110,3 @@ def _expiries(measures: Mapping[str, Measure]) -> Iterator[Resource]:
         if words and (counts_days or "expiry" in each.tags) and not is_other:
             unit = "days" if "days" in words else "seconds" if "time" in each.tags else ""
             yield Resource(name, "expiry", unit, f"{name}{{$match}}")
-
-
-def _named_by(metric: str, queries: Queries) -> tuple[Label, ...]:
-    """Return the labels that name the service, if the metric is from an exporter that reports on other things."""
-    same = [each.named_by for each in queries.readings if prefix_of(metric) in map(prefix_of, each.names)]
-    return same[0] if same and all(same) else ()
-
-
-def _listed(resource: Resource) -> Resource:
-    """Add the usual listing. Programs report that there is no limit as zero, as -1 or as the largest integer."""
-    listing = f"({resource.limit}) > 0 < 1e18" if resource.limit else f"({resource.used})"
-    if resource.metric.startswith(("process_", "go_")):
-        listing += ' unless on (job,instance) {$match,__name__=~".+_exporter_build_info"}'
-    return replace(resource, listing=resource.listing or listing)
