@@ -26,12 +26,9 @@ from .survey import measures_of, metadata_of, prefix_of
 
 NAME = "Prometheus"
 POINTS = 300
-PAGE = 200
-"""The maximum number of resources in a query. With their limits, the response has 120,000 samples."""
-
+PAGE = 200  # resources in one query; with their limits, the response has 120,000 samples
 _LIMIT = "ic_limit"
-_IMAGES = ("squashfs", "erofs", "iso9660", "overlay", "ramfs")
-"""The types of file system that are always full, or that only show the space of another one."""
+_IMAGES = ("squashfs", "erofs", "iso9660", "overlay", "ramfs")  # always full, or a view of another file system
 _OF_SCRAPE = ("job", "instance", "pod", "exported_pod", "endpoint", "metrics_path", "service", "node", "fstype")
 _EARLIEST_TIMESTAMP = 1e9
 _GROWN = 1.01
@@ -98,19 +95,18 @@ class Scan:
         self._end = math.floor(min(window.end.timestamp(), time.time()) + self._pace.ahead)
         names, warnings = await self._client.names([f'{{{self._match},__name__=~".+"}}'], self._end - 3600, self._end)
         self._gaps += partial_gaps("metrics", warnings)
-        metadata = await metadata_of(self._client)
+        measures = await asyncio.to_thread(measures_of, names, await metadata_of(self._client))
         while start := self._later_start(await self._range("count(up{$match})", self._start), self._start, 0.8):
             self._start = start
         inventory = await self._surveyor.latest()
         self._naming, topology = self._queries.naming.with_jobs(inventory.jobs), inventory.topology
         self._services = topology.main_names()
         self._machines = {alias.lower(): each.name for each in topology.machines for alias in each.aliases}
-        return await asyncio.to_thread(lambda: resources_among(measures_of(names, metadata), self._queries))
+        return await asyncio.to_thread(resources_among, measures, self._queries)
 
     async def _read(self, resource: Resource, label: str, page: Sequence[Labels]) -> list[Capacity]:
         """Read a page of resources. Read those that have only just appeared again, with a shorter step."""
-        found: dict[str, dict[bool, RangeSeries]] = {}
-        start, strict = self._start, set[str]()
+        found, start, strict = dict[str, dict[bool, RangeSeries]](), self._start, set[str]()
         if resource.is_cache:
             policy = f'{{$match,__name__=~"{prefix_of(resource.metric)}_.*info",maxmemory_policy="noeviction"}}'
             strict = {instance_of(each.labels) for each in await self._range(policy, self._end)}
@@ -142,7 +138,7 @@ class Scan:
             elif not unit or 2 * np.count_nonzero(np.diff(values) < 0) < values.size:
                 return
             limit, unit = 0.0, "seconds"
-        if not service or limit < 0 or times[-1] < self._end - self._step(self._start):
+        if not service or (limits and limit <= 0) or times[-1] < self._end - self._step(self._start):
             return
         has_grown = limits is not None and limit > _GROWN * limits.values.min() > 0
         place = {"namespace": labels["exported_namespace"]} if "exported_namespace" in labels else {}
@@ -197,10 +193,8 @@ def _history_query(resource: Resource, label: str, page: Sequence[Labels]) -> st
     matchers = (f"{name}=~{json.dumps('|'.join(map(escaped, values[name])), ensure_ascii=False)}" for name in chosen)
     by = ",".join(name if name in values else json.dumps(name) for name in names)
     combined = f"{resource.grouping[:3] or 'sum'} by ({by})"
-    query = f"{combined} ({resource.used})"
-    if resource.limit:
-        query += f' or label_replace({combined} ({resource.limit}), "{_LIMIT}", "1", "", "")'
-    return query.replace("$match", ",".join(("$match", *matchers)))
+    limits = f' or label_replace({combined} ({resource.limit}), "{_LIMIT}", "1", "", "")' if resource.limit else ""
+    return f"{combined} ({resource.used}){limits}".replace("$match", ",".join(("$match", *matchers)))
 
 
 def _identity(labels: Labels) -> str:

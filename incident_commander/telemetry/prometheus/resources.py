@@ -14,25 +14,20 @@ from .survey import prefix_of
 _KINDS: dict[str, RiskKind] = {"disk": "disk", "memory": "memory", "files": "descriptors", "connections": "connections"}
 _OTHER_NAMES: dict[str, RiskKind] = {"heap": "memory", "connection_pool": "connections", "open_fds": "descriptors"}
 _UTILIZATIONS = {f"{name}_utilization": kind for name, kind in (_KINDS | _OTHER_NAMES).items()}
-_HARMLESS = frozenset(("swap", "huge", "hugepages", "virtual", "vmalloc", "rate"))
-"""Words for amounts that may reach their limit without causing an outage."""
-_PARTS = "sum without (id,image,pool,conn_type,jvm_memory_pool_name)"
-"""Adds up the parts that share one limit, such as the generations of a heap."""
+_HARMLESS = frozenset(("swap", "huge", "hugepages", "virtual", "vmalloc", "rate"))  # these may reach their limit
+_PARTS = "sum without (id,image,pool,conn_type,jvm_memory_pool_name)"  # such as the generations of a heap
 
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """The queries for one kind of resource. They still contain the `$match` placeholder.
-
-    Without a `limit`, `used` is a percentage or an expiry. `grouping` combines the series that share one limit.
-    """
+    """The queries for one kind of resource. Without a `limit`, `used` is a percentage or an expiry."""
 
     metric: str
     kind: RiskKind
     unit: str
     used: str
     limit: str = ""
-    grouping: str = ""
+    grouping: str = ""  # the aggregation of the series that share one limit
     named_by: tuple[Label, ...] = ()
     is_cache: bool = False
 
@@ -58,7 +53,7 @@ def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[s
     found += [_of_reading(each) for each in readings if each.max and each.names.isdisjoint(taken)]
     recorded = _UTILIZATIONS.keys() & queries.recorded.keys() & measures.keys()
     found += [Resource(name, _UTILIZATIONS[name], "percent", f"{name}{{$match}}") for name in recorded]
-    return {each.used: each for each in sorted(reversed(found), key=lambda each: each.used)}
+    return {each.used: each for each in sorted(found[::-1], key=lambda each: each.used)}  # the first one wins
 
 
 def _of_reading(reading: Reading) -> Resource:
@@ -104,9 +99,9 @@ def _with_limits(gauges: Mapping[str, Measure]) -> Iterator[Resource]:
 def _expiries(measures: Mapping[str, Measure]) -> Iterator[Resource]:
     """Yield the gauges that may hold a time of expiry, or the days or seconds until then. Their values decide."""
     for name, each in measures.items():
-        words = set(each.words) if not name.endswith(("_total", "_count")) else set()
+        words, is_counter = set(each.words), name.endswith(("_total", "_count"))
         counts_days = "days" in words and not words.isdisjoint(("left", "remaining", "until"))
         is_other = each.tags & {"setting", "last", "info", "many", "backlog", "period"} or words & {"ttl", "before"}
-        if words and (counts_days or "expiry" in each.tags) and not is_other:
+        if (counts_days or "expiry" in each.tags) and not is_other and not is_counter:
             unit = "days" if "days" in words else "seconds" if "time" in each.tags else ""
             yield Resource(name, "expiry", unit, f"{name}{{$match}}")

@@ -47,8 +47,7 @@ from .sigv4 import Signing, SigV4
 from .topology import PrometheusTopology
 from .trial import Trial, run_trial
 
-_AMP_USD_PER_SAMPLE = Decimal("0.10") / 10**9
-"""The price of queries in Amazon Managed Service for Prometheus: https://aws.amazon.com/prometheus/pricing/"""
+_AMP_USD_PER_SAMPLE = Decimal("0.10") / 10**9  # https://aws.amazon.com/prometheus/pricing/
 
 
 @dataclass(frozen=True, slots=True)
