@@ -81,6 +81,7 @@ class MockedOperations(Operations):
             labels.side_effect = UnknownIncident("there is no such incident")
         self.memory.correct.side_effect = _correct
         self.orders.give.side_effect = UnknownIncident("there is no such incident")
+        self.fix_ahead.start.side_effect = UnknownIncident("there is no such incident")
         self.action_items.tracker = ""
         self.action_items.create.side_effect = UnknownIncident("there is no such incident")
         self.risks.listed.return_value, self.risks.sources.return_value = ([], RiskScore()), []
