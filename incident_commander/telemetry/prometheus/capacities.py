@@ -26,15 +26,13 @@ from .survey import measures_of, metadata_of, prefix_of
 
 NAME = "Prometheus"
 POINTS = 300
-PAGE = 200
-"""The maximum number of resources in a query. With their limits, the response has 120,000 samples."""
-
+PAGE = 200  # resources in one query; with their limits, the response has 120,000 samples
 _LIMIT = "ic_limit"
-_IMAGES = ("squashfs", "erofs", "iso9660", "overlay", "ramfs")
-"""The types of file system that are always full, or that only show the space of another one."""
+_IMAGES = ("squashfs", "erofs", "iso9660", "overlay", "ramfs")  # always full, or a view of another file system
 _OF_SCRAPE = ("job", "instance", "pod", "exported_pod", "endpoint", "metrics_path", "service", "node", "fstype")
 _EARLIEST_TIMESTAMP = 1e9
 _GROWN = 1.01
+_FIRST_QUERIES = 3  # for the scrape interval, the names and the metadata
 
 
 class _BudgetSpent(Exception):
@@ -42,16 +40,11 @@ class _BudgetSpent(Exception):
 
 
 class Scan:
-    """One reading of a server's resources. Its queries run one after another.
-
-    Args:
-        client: A client that incidents do not use, so that its failures do not open their circuit breaker.
-    """
+    """One reading of a server's resources. It sends one query at a time, with a client that incidents do not use."""
 
     def __init__(self, client: PrometheusClient, queries: Queries, match: str, surveyor: Surveyor) -> None:
         self._client, self._queries, self._match, self._surveyor = client, queries, match, surveyor
-        self._sent, self._most = 0, math.inf
-        self._gaps: list[Gap] = []
+        self._sent, self._most, self._gaps = _FIRST_QUERIES, math.inf, list[Gap]()
 
     async def capacities(self, window: Window, most_queries: int, cursor: str) -> Capacities:
         """Read resources from the cursor on, until the budget is spent. See `CapacityPort`."""
@@ -97,25 +90,23 @@ class Scan:
 
     async def _prepare(self, window: Window) -> Mapping[str, Resource]:
         """Find out how much history the server has, what its services are called, and which resources it knows."""
-        self._spend(3)
         self._pace = Pace.of(await self._client.scalar(INTERVAL))
         self._start = window.start.timestamp() + self._pace.ahead
         self._end = math.floor(min(window.end.timestamp(), time.time()) + self._pace.ahead)
         names, warnings = await self._client.names([f'{{{self._match},__name__=~".+"}}'], self._end - 3600, self._end)
         self._gaps += partial_gaps("metrics", warnings)
-        metadata = await metadata_of(self._client)
+        measures = await asyncio.to_thread(measures_of, names, await metadata_of(self._client))
         while start := self._later_start(await self._range("count(up{$match})", self._start), self._start, 0.8):
             self._start = start
         inventory = await self._surveyor.latest()
         self._naming, topology = self._queries.naming.with_jobs(inventory.jobs), inventory.topology
         self._services = topology.main_names()
         self._machines = {alias.lower(): each.name for each in topology.machines for alias in each.aliases}
-        return await asyncio.to_thread(lambda: resources_among(measures_of(names, metadata), self._queries))
+        return await asyncio.to_thread(resources_among, measures, self._queries)
 
     async def _read(self, resource: Resource, label: str, page: Sequence[Labels]) -> list[Capacity]:
         """Read a page of resources. Read those that have only just appeared again, with a shorter step."""
-        found: dict[str, dict[bool, RangeSeries]] = {}
-        start, strict = self._start, set[str]()
+        found, start, strict = dict[str, dict[bool, RangeSeries]](), self._start, set[str]()
         if resource.is_cache:
             policy = f'{{$match,__name__=~"{prefix_of(resource.metric)}_.*info",maxmemory_policy="noeviction"}}'
             strict = {instance_of(each.labels) for each in await self._range(policy, self._end)}
@@ -127,12 +118,8 @@ class Scan:
             used = (sides[False] for identity, sides in found.items() if identity in wanted and False in sides)
             young = [each for each in used if self._later_start([each], start, 0.1)]
             page, start = [each.labels for each in young], self._later_start(young, start, 0.1)
-
-        def converted() -> list[Capacity]:
-            whole = (sides for sides in found.values() if False in sides and (True in sides or not resource.limit))
-            return [each for sides in whole for each in self._capacity(resource, sides[False], sides.get(True), strict)]
-
-        return await asyncio.to_thread(converted)
+        whole = (sides for sides in found.values() if False in sides and (True in sides or not resource.limit))
+        return [each for sides in whole for each in self._capacity(resource, sides[False], sides.get(True), strict)]
 
     def _capacity(
         self, resource: Resource, used: RangeSeries, limits: RangeSeries | None, strict: set[str]
@@ -151,22 +138,17 @@ class Scan:
             elif not unit or 2 * np.count_nonzero(np.diff(values) < 0) < values.size:
                 return
             limit, unit = 0.0, "seconds"
-        if not service or limit < 0 or times[-1] < self._end - self._step(self._start):
+        if not service or (limits and limit <= 0) or times[-1] < self._end - self._step(self._start):
             return
         has_grown = limits is not None and limit > _GROWN * limits.values.min() > 0
         place = {"namespace": labels["exported_namespace"]} if "exported_namespace" in labels else {}
         times, instance = times - self._pace.ahead, instance_of(labels)
         yield Capacity(
             MetricSeries(ServiceName(service), resource.metric, unit, times, values, self._client.name, 0.0, instance),
-            resource.kind,
-            limit,
-            "below" if resource.kind == "expiry" else "above",
-            _subject(labels, service),
-            NAME,
-            json.dumps([resource.used, labels], sort_keys=True),
+            resource.kind, limit, "below" if resource.kind == "expiry" else "above", _subject(labels, service), NAME,
+            locator=json.dumps([resource.used, labels], sort_keys=True), labels=tuple({**labels, **place}.items()),
             is_elastic=bool(has_grown) or (resource.is_cache and instance not in strict),
-            labels=tuple(sorted({**labels, **place}.items())),
-        )
+        )  # fmt: skip
 
     def _later_start(self, series: Sequence[RangeSeries], start: float, share: float) -> float:
         """Return where to begin if the series cover less than a share of the time since `start`, and otherwise 0."""
@@ -178,16 +160,12 @@ class Scan:
         return max(self._pace.interval, math.ceil((self._end - start) / (POINTS - 1)))
 
     async def _range(self, query: str, start: float) -> list[RangeSeries]:
-        self._spend(1)
-        step, query = self._step(start), query.replace("$match", self._match)
+        if self._sent >= self._most:
+            raise _BudgetSpent
+        self._sent, step, query = self._sent + 1, self._step(start), query.replace("$match", self._match)
         answer = await self._client.range(query, self._end - max(0, self._end - start) // step * step, self._end, step)
         self._gaps += partial_gaps("metrics", answer.warnings)
         return list(answer.series)
-
-    def _spend(self, queries: int) -> None:
-        if self._sent + queries > self._most:
-            raise _BudgetSpent
-        self._sent += queries
 
 
 def _pages(resource: Resource, members: Sequence[Labels], first: str) -> Iterator[tuple[str, str, list[Labels]]]:
@@ -213,11 +191,10 @@ def _history_query(resource: Resource, label: str, page: Sequence[Labels]) -> st
     values = {name: sorted({each.get(name, "") for each in page}) for name in names if name.isidentifier()}
     chosen = (name for name in values if name == label or (len(values[name]) == 1 and len(values[name][0]) < 50))
     matchers = (f"{name}=~{json.dumps('|'.join(map(escaped, values[name])), ensure_ascii=False)}" for name in chosen)
-    combined = f"{resource.combine} by ({','.join(name if name in values else json.dumps(name) for name in names)})"
-    query = f"{combined} ({resource.used})"
-    if resource.limit:
-        query += f' or label_replace({combined} ({resource.limit}), "{_LIMIT}", "1", "", "")'
-    return query.replace("$match", ",".join(("$match", *matchers)))
+    by = ",".join(name if name in values else json.dumps(name) for name in names)
+    combined = f"{resource.grouping[:3] or 'sum'} by ({by})"
+    limits = f' or label_replace({combined} ({resource.limit}), "{_LIMIT}", "1", "", "")' if resource.limit else ""
+    return f"{combined} ({resource.used}){limits}".replace("$match", ",".join(("$match", *matchers)))
 
 
 def _identity(labels: Labels) -> str:
