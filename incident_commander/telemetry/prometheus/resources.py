@@ -53,7 +53,7 @@ def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[s
     found += [_of_reading(each) for each in readings if each.max and each.names.isdisjoint(taken)]
     recorded = _UTILIZATIONS.keys() & queries.recorded.keys() & measures.keys()
     found += [Resource(name, _UTILIZATIONS[name], "percent", f"{name}{{$match}}") for name in recorded]
-    return {each.used: each for each in sorted(found[::-1], key=lambda each: each.used)}  # the first one wins
+    return dict(sorted({each.used: each for each in reversed(found)}.items()))
 
 
 def _of_reading(reading: Reading) -> Resource:
