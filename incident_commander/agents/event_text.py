@@ -143,8 +143,9 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
     reason, by = reason_of(event), _string(payload, "by")
     match event.kind:
         case "incident.opened":
-            opened = "Fix started" if "risk" in payload else "Incident opened"
-            return EventText(opened, _string(payload, "title", "reason"), "mark")
+            if "risk" in payload:
+                return EventText("Fix started", _string(payload, "reason"), "mark")
+            return EventText("Incident opened", _string(payload, "title", "reason"), "mark")
         case "incident.status_changed":
             return _status_changed(event, reason)
         case "incident.handed_over":

@@ -55,7 +55,7 @@ from .trend_plots import BarPlot
 class AboutView(Value):
     """The kind of the displayed incident, and the data that the incident's controls need.
 
-    The kind is `real`, `practice`, `recording` or `backtest`.
+    The kind is `real`, `practice`, `recording`, `backtest`, or `fix` for the fix of a risk.
 
     Attributes:
         firing: How many of its alerts are firing.

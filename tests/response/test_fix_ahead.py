@@ -156,6 +156,7 @@ async def test_a_leak_is_fixed_once_after_approval_and_never_counts_as_an_incide
         "No action is needed.",
     )
     assert tabs["now"].answers.what.startswith(risk.what)
+    assert top_view(data, NOW).about.kind == "fix"
 
 
 @pytest.mark.parametrize(

@@ -19,17 +19,18 @@ from .now import explanation, now
 from .state import LiveState
 from .suggestions import order_dialog, suggestions
 
-_NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest (no action ran)"}
+_NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest (no action ran)", "fix": "Not an incident"}
 
 
 def one_incident() -> rx.Component:
     """Render one live, practice or recorded incident."""
     has_model = LiveState.suggestions.investigated | (LiveState.tab == "model")
+    only_if = dict.fromkeys(("evidence", "postmortem", "what-if"), LiveState.about.kind != "fix")
     shown = rx.el.div(
         TabTitle.create(text=LiveState.head.title),
         _head(),
         approvals(),
-        tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident", model=has_model),
+        tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident", model=has_model, **only_if),
         rx.el.div(_tab(), class_name="column", data_tab=LiveState.tab),
         rx.cond(people.IS_STORED, people.note()),
         rx.cond(people.IS_REAL, rx.fragment(people.menu(), people.dialogs(), order_dialog(), learning.correction())),

@@ -51,7 +51,7 @@ def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFT
     named = (prefix.removesuffix("-") for prefix in (RECORDING, BACKTEST) if data.name.startswith(prefix))
     about = AboutView(
         name=data.name,
-        kind=next(named, "practice" if incident.traits.simulated else "real"),
+        kind=next(named, "practice" if incident.traits.simulated else "fix" if incident.risk else "real"),
         recording=data.name.removeprefix(RECORDING),
         service=next(iter(data.services), ""),
         verdict="located" if _is_located(data.record) else incident.verdict or "",
@@ -144,7 +144,7 @@ def _is_located(record: IncidentRecord) -> bool:
 
 def _offered(data: IncidentData) -> tuple[str, ...]:
     """Return the actions that are configured for one of the incident's services, or for their dependencies."""
-    if data.live is None or data.live.executor is None or data.record.incident.risk:
+    if data.live is None or data.live.executor is None:
         return ()
     called = (callee for caller, callee in data.snapshot.calls if caller in data.services)
     targets, offers = {*data.services, *called} or {"any"}, data.live.offers
