@@ -11,6 +11,11 @@ from .telemetry import Gap, MetricSeries, Window
 
 RiskKind = Literal["disk", "inodes", "memory", "descriptors", "connections", "expiry", "credits", "quota", "other"]
 RiskStatus = Literal["open", "came_true", "prevented", "passed", "unknown"]
+UTILIZATIONS: dict[str, RiskKind] = {
+    "disk_utilization": "disk", "memory_utilization": "memory", "heap_utilization": "memory",
+    "files_utilization": "descriptors", "open_fds_utilization": "descriptors",
+    "connections_utilization": "connections", "connection_pool_utilization": "connections",
+}  # fmt: skip
 
 
 @dataclass(frozen=True, slots=True, eq=False)

@@ -18,9 +18,10 @@ from .client import PrometheusClient, RangeSeries, partial_gaps
 from .families import Labels, instance_of
 from .inventory import Surveyor
 from .metrics import LONGEST_QUERY
-from .naming import Naming, escaped
+from .naming import Naming
 from .pace import INTERVAL, Pace
 from .queries import Queries
+from .replicas import ANY_POD, fullest, of_workload, pattern_of, pod_label
 from .resources import Resource, resources_among
 from .survey import measures_of, metadata_of, prefix_of
 
@@ -58,6 +59,8 @@ class Scan:
                 try:
                     listed = await self._range(resource.listing, self._end)
                     members = [each.labels for each in listed if each.labels.get("fstype") not in _IMAGES]
+                    if resource.ends_with_pod:
+                        members = list({_identity(each): each for each in map(of_workload, members)}.values())
                     for value, label, page in _pages(resource, members, cursor.partition("\t")[2]):
                         cursor = f"{key}\t{value}"
                         found += await self._read(resource, label, page)
@@ -107,9 +110,10 @@ class Scan:
     async def _read(self, resource: Resource, label: str, page: Sequence[Labels]) -> list[Capacity]:
         """Read a page of resources. Read those that have only just appeared again, with a shorter step."""
         found, start, strict = dict[str, dict[bool, RangeSeries]](), self._start, set[str]()
+        members = {_identity(each): each for each in page}
         if resource.is_cache:
             policy = f'{{$match,__name__=~"{prefix_of(resource.metric)}_.*info",maxmemory_policy="noeviction"}}'
-            strict = {instance_of(each.labels) for each in await self._range(policy, self._end)}
+            strict = {instance_of(of_workload(each.labels)) for each in await self._range(policy, self._end)}
         while start and (not found or self._sent < self._most):
             wanted = set(map(_identity, page))
             for each in await self._range(_history_query(resource, label, page), start):
@@ -117,18 +121,21 @@ class Scan:
                     found.setdefault(identity, {})[_LIMIT in each.labels] = each
             used = (sides[False] for identity, sides in found.items() if identity in wanted and False in sides)
             young = [each for each in used if self._later_start([each], start, 0.1)]
-            page, start = [each.labels for each in young], self._later_start(young, start, 0.1)
-        whole = (sides for sides in found.values() if False in sides and (True in sides or not resource.limit))
-        return [each for sides in whole for each in self._capacity(resource, sides[False], sides.get(True), strict)]
+            again, start = {_identity(each.labels) for each in young}, self._later_start(young, start, 0.1)
+            page = [each for each in page if _identity(each) in again]
+        whole = ((members[key], of) for key, of in found.items() if False in of and (True in of or not resource.limit))
+        return [each for own, of in whole for each in self._capacity(resource, own, of[False], of.get(True), strict)]
 
     def _capacity(
-        self, resource: Resource, used: RangeSeries, limits: RangeSeries | None, strict: set[str]
+        self, resource: Resource, member: Labels, used: RangeSeries, limits: RangeSeries | None, strict: set[str]
     ) -> Iterator[Capacity]:
         """Yield the capacity, unless the resource has disappeared or its values are not what its name suggests."""
         labels, times, values, unit = used.labels, used.timestamps, used.values, resource.unit
         name = Naming(resource.named_by).service_of(labels) or self._naming.service_of(labels)
         service = (self._machines if resource.metric.startswith("node_") else self._services).get(name.lower(), name)
         limit = float(limits.values[-1]) if limits else 100.0
+        if limits and _pod_label(resource, labels):
+            values = values * np.interp(times, limits.timestamps, limits.values)
         if resource.kind == "expiry":
             if values[-1] > _EARLIEST_TIMESTAMP:  # zero means that the time is not known, and some use milliseconds
                 known = values > _EARLIEST_TIMESTAMP
@@ -140,14 +147,13 @@ class Scan:
             limit, unit = 0.0, "seconds"
         if not service or (limits and limit <= 0) or times[-1] < self._end - self._step(self._start):
             return
-        has_grown = limits is not None and limit > _GROWN * limits.values.min() > 0
         place = {"namespace": labels["exported_namespace"]} if "exported_namespace" in labels else {}
         times, instance = times - self._pace.ahead, instance_of(labels)
         yield Capacity(
             MetricSeries(ServiceName(service), resource.metric, unit, times, values, self._client.name, 0.0, instance),
             resource.kind, limit, "below" if resource.kind == "expiry" else "above", _subject(labels, service), NAME,
-            locator=json.dumps([resource.used, labels], sort_keys=True), labels=tuple({**labels, **place}.items()),
-            is_elastic=bool(has_grown) or (resource.is_cache and instance not in strict),
+            locator=json.dumps([resource.used, member], sort_keys=True), labels=tuple({**labels, **place}.items()),
+            is_elastic=_is_raised_repeatedly(limits) or (resource.is_cache and instance not in strict),
         )  # fmt: skip
 
     def _later_start(self, series: Sequence[RangeSeries], start: float, share: float) -> float:
@@ -169,36 +175,54 @@ class Scan:
 
 
 def _pages(resource: Resource, members: Sequence[Labels], first: str) -> Iterator[tuple[str, str, list[Labels]]]:
-    """Split resources by the label with the most values. Yield each page's first value, that label, and the page."""
-    names = sorted({name for each in members for name in each if name.isidentifier()} - {"__name__"})
-    label = max(names, key=lambda name: len({each.get(name) for each in members}), default="job")
-    room = LONGEST_QUERY // (resource.used + resource.limit).count("$match") - 500
-    page, length = list[Labels](), 0
-    ordered = sorted((each for each in members if each.get(label, "") >= first), key=lambda each: each.get(label, ""))
-    for value, group in groupby(ordered, key=lambda each: each.get(label, "")):
-        same, needed = list(group), len(json.dumps(escaped(value)))
-        if page and (len(page) + len(same) > PAGE or length + needed > room):
-            yield page[0].get(label, ""), label, page
+    """Split resources by pod, or else by the label with the most values. Yield a cursor, that label and a page."""
+    others = [each for each in members if not _pod_label(resource, each)]
+    names = sorted({name for each in others for name in each if name.isidentifier()} - {"__name__"})
+    widest = max(names, key=lambda name: len({each.get(name) for each in others}), default="job")
+
+    def place(labels: Labels) -> tuple[str, str]:
+        return (label := _pod_label(resource, labels) or widest), labels.get(label, "")
+
+    selectors = (resource.used + resource.limit * (1 if len(others) == len(members) else 2)).count("$match")
+    page, length, room = list[Labels](), 0, (LONGEST_QUERY - 1000) // selectors - 500
+    ordered = sorted((each for each in members if " ".join(place(each)) >= first), key=place)
+    for (label, value), group in groupby(ordered, key=place):
+        same, needed = list(group), len(json.dumps(pattern_of(value)))
+        if page and (len(page) + len(same) > PAGE or length + needed > room or label != place(page[0])[0]):
+            yield " ".join(place(page[0])), place(page[0])[0], page
             page, length = [], 0
         page, length = page + same, length + needed
     if page:
-        yield page[0].get(label, ""), label, page
+        yield " ".join(place(page[0])), place(page[0])[0], page
 
 
 def _history_query(resource: Resource, label: str, page: Sequence[Labels]) -> str:
     """Return the query for a page's usage and limits. Usage is added up over the labels that the limit lacks."""
     names = sorted({name for each in page for name in each} - {"__name__"})
     values = {name: sorted({each.get(name, "") for each in page}) for name in names if name.isidentifier()}
-    chosen = (name for name in values if name == label or (len(values[name]) == 1 and len(values[name][0]) < 50))
-    matchers = (f"{name}=~{json.dumps('|'.join(map(escaped, values[name])), ensure_ascii=False)}" for name in chosen)
+    chosen = (name for name in values if name == label or (len(values[name]) == 1 and 0 < len(values[name][0]) < 50))
+    matchers = (f"{name}=~{json.dumps('|'.join(map(pattern_of, values[name])), ensure_ascii=False)}" for name in chosen)
     by = ",".join(name if name in values else json.dumps(name) for name in names)
     combined = f"{resource.grouping[:3] or 'sum'} by ({by})"
-    limits = f' or label_replace({combined} ({resource.limit}), "{_LIMIT}", "1", "", "")' if resource.limit else ""
-    return f"{combined} ({resource.used}){limits}".replace("$match", ",".join(("$match", *matchers)))
+    used, limit = f"{combined} ({resource.used})", f"{combined} ({resource.limit})"
+    if _pod_label(resource, page[0]):  # the usage is a share here, because the pods may have different limits
+        used, limit = fullest(f"{used} / ({limit} > 0)" if resource.limit else used, label), fullest(limit, label)
+    limits = f' or label_replace({limit}, "{_LIMIT}", "1", "", "")' if resource.limit else ""
+    return f"{used}{limits}".replace("$match", ",".join(("$match", *matchers)))
+
+
+def _pod_label(resource: Resource, labels: Labels) -> str:
+    return pod_label(labels) if resource.ends_with_pod else ""
+
+
+def _is_raised_repeatedly(limits: RangeSeries | None) -> bool:
+    """Return whether a limit has reached a clearly higher level at least twice. One raise may have been manual."""
+    highs = np.maximum.accumulate(limits.values[limits.values > 0]) if limits else np.ones(1)
+    return np.unique(np.log(highs / highs[0]) // math.log(_GROWN)).size > 2
 
 
 def _identity(labels: Labels) -> str:
-    return repr(sorted(item for item in labels.items() if item[0] not in ("__name__", _LIMIT)))
+    return repr(sorted(item for item in labels.items() if item[1] and item[0] not in ("__name__", _LIMIT)))
 
 
 def _subject(labels: Labels, service: str) -> str:
@@ -206,6 +230,7 @@ def _subject(labels: Labels, service: str) -> str:
     skipped = (*_OF_SCRAPE, "device") if "mountpoint" in labels else _OF_SCRAPE
     own = (labels[name] for name in sorted(labels) if name not in skipped and not name.startswith("container_label_"))
     words = dict.fromkeys(("" if "persistentvolumeclaim" in labels else instance_of(labels), *own))
+    words = dict.fromkeys(word.removesuffix(ANY_POD) for word in words)
     return " ".join(word for word in words if word not in ("", service))
 
 

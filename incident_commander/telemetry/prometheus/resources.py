@@ -5,15 +5,13 @@ from dataclasses import dataclass, replace
 
 from ...analysis.meaning import Measure, pairs_among
 from ...domain.discovery.programs import program, program_named
-from ...domain.risk import RiskKind
+from ...domain.risk import UTILIZATIONS, RiskKind
 from .naming import Label
 from .queries import Queries
 from .readings import Reading, selected_names
 from .survey import prefix_of
 
 _KINDS: dict[str, RiskKind] = {"disk": "disk", "memory": "memory", "files": "descriptors", "connections": "connections"}
-_OTHER_NAMES: dict[str, RiskKind] = {"heap": "memory", "connection_pool": "connections", "open_fds": "descriptors"}
-_UTILIZATIONS = {f"{name}_utilization": kind for name, kind in (_KINDS | _OTHER_NAMES).items()}
 _HARMLESS = frozenset(("swap", "huge", "hugepages", "virtual", "vmalloc", "rate"))  # these may reach their limit
 _PARTS = "sum without (id,image,pool,conn_type,jvm_memory_pool_name)"  # such as the generations of a heap
 
@@ -32,6 +30,12 @@ class Resource:
     is_cache: bool = False
 
     @property
+    def ends_with_pod(self) -> bool:
+        """Whether replacing a pod frees the resource. A volume, a certificate or a machine outlives its exporter."""
+        of_host = self.metric.startswith("node_") or any(each.label in ("instance", "node") for each in self.named_by)
+        return self.kind in ("memory", "descriptors", "connections") and not of_host
+
+    @property
     def listing(self) -> str:
         """The query for one series of each resource. Programs report no limit as 0, -1 or the largest integer."""
         query = f"{self.grouping}({self.limit}) > 0 < 1e18" if self.limit else self.used
@@ -41,7 +45,7 @@ class Resource:
 
 def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[str, Resource]:
     """Return the resources that a server's metrics describe, each under a key that is the same in every scan."""
-    readings = [each for each in queries.readings if each.metric in _UTILIZATIONS and each.names & measures.keys()]
+    readings = [each for each in queries.readings if each.metric in UTILIZATIONS and each.names & measures.keys()]
     found = [_of_reading(each) for each in readings if each.part and selected_names(each.part)[0] in measures]
     taken = {name for each in readings if each.part for name in each.names}
     gauges = {name: each for name, each in measures.items() if "gauge" in each.tags and name not in taken}
@@ -51,14 +55,14 @@ def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[s
         same = [known.named_by for known in queries.readings if prefix_of(each.metric) in map(prefix_of, known.names)]
         found.append(replace(each, named_by=same[0] if same and all(same) else ()))
     found += [_of_reading(each) for each in readings if each.max and each.names.isdisjoint(taken)]
-    recorded = _UTILIZATIONS.keys() & queries.recorded.keys() & measures.keys()
-    found += [Resource(name, _UTILIZATIONS[name], "percent", f"{name}{{$match}}") for name in recorded]
+    recorded = UTILIZATIONS.keys() & queries.recorded.keys() & measures.keys()
+    found += [Resource(name, UTILIZATIONS[name], "percent", f"{name}{{$match}}") for name in recorded]
     return dict(sorted({each.used: each for each in reversed(found)}.items()))
 
 
 def _of_reading(reading: Reading) -> Resource:
     """Use a definition from the queries file, which knows the pairs whose names have nothing in common."""
-    kind, named_by = _UTILIZATIONS[reading.metric], reading.named_by
+    kind, named_by = UTILIZATIONS[reading.metric], reading.named_by
     if not reading.part:
         return Resource(reading.metric, kind, "percent", f"{reading.times:g} * ({reading.max})", named_by=named_by)
     # A container's usage and its limit come from different exporters, which have only these labels in common.

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.analysis.risks import assess
+from incident_commander.analysis.risks import assess, is_clear
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.risk import CapacityPort
 from incident_commander.domain.telemetry import Window
@@ -35,7 +35,7 @@ def write(past):
     node("node_memory_SwapTotal_bytes", 10)
     node("node_memory_SwapFree_bytes", 1)
     kubelet, state = target("kubelet", "n1:10250", namespace="shop"), target("kube-state-metrics", "ksm:8080")
-    kubelet("kubelet_volume_stats_capacity_bytes", lambda t: 500 if t < 900 else 800, persistentvolumeclaim="uploads")
+    kubelet("kubelet_volume_stats_capacity_bytes", lambda t: 600 + t // 900 * 100, persistentvolumeclaim="uploads")
     kubelet("kubelet_volume_stats_used_bytes", 400, persistentvolumeclaim="uploads")
     kubelet("container_memory_working_set_bytes", lambda t: 70 if t > 2250 else "", pod=POD, container="app", id="/a")
     state("kube_pod_container_resource_limits", 128, namespace="shop", pod=POD, container="app", resource="memory")
@@ -57,6 +57,28 @@ def write(past):
     certificates("certmanager_certificate_expiration_timestamp_seconds", 0, name="not-issued")
     certificates("licence_days_left", 9)
     certificates("session_expiry_seconds", 3600)
+    write_restart(past)
+
+
+def write_restart(past):
+    """The leaking pods of `cart` are replaced after 30 minutes. The pod of `gone` is only deleted."""
+
+    def pod(name, address, used, limit, start=0, end=DAY):
+        labels = {"job": name.partition("-")[0], "namespace": "shop", "pod": name, "instance": address}
+        for metric, value in (("up", lambda t: 1), ("process_open_fds", used), ("process_max_fds", limit)):
+            past.gauge(metric, "pods", lambda t, value=value: value(t) if start <= t < end else "", **labels)
+
+    pod("cart-5c7b9d6f44-q8w2z", "10.0.0.1:80", lambda t: 100 + t / 3, lambda t: 1000, end=1800)
+    pod("cart-5c7b9d6f44-b4x7k", "10.0.0.2:80", lambda t: 100 + t / 4, lambda t: 1000, end=1800)
+    pod("cart-7d8f6b5c99-m2n4p", "10.0.0.3:80", lambda t: 100, lambda t: 1000, start=1800)
+    pod("cart-worker-7d8f6b5c99-m2n4p", "10.0.0.4:80", lambda t: 900, lambda t: 4000)
+    pod("cart-worker-5c7b9d6f44-q8w2z", "10.0.0.5:80", lambda t: 500, lambda t: 1000)
+    pod("gone-5c7b9d6f44-q8w2z", "10.0.0.6:80", lambda t: 100 + t / 3, lambda t: 1000, end=1800)
+    pod("db-0", "10.0.0.7:80", lambda t: 50, lambda t: 1000, end=1800)
+    pod("db-0", "10.0.0.8:80", lambda t: 60, lambda t: 1000, start=1800)
+    pod("db-1", "10.0.0.9:80", lambda t: 100 + t / 3, lambda t: 800 if t < 600 else 1000)
+    past.gauge("process_open_fds", "pods", 7, job="legacy", instance="vm:80")
+    past.gauge("process_max_fds", "pods", 1000, job="legacy", instance="vm:80")
 
 
 @pytest.fixture(scope="module")
@@ -88,7 +110,7 @@ async def test_resources_are_found_by_what_their_metrics_measure_and_can_be_read
         ("db1", "db1:9100 /data", "disk"): (700, 1000, False),
         ("db1", "db1:9100 /data", "inodes"): (10, 90, False),
         ("uploads", "shop", "disk"): (400, 800, True),
-        ("basket", f"{POD} app", "memory"): (70, 128, False),
+        ("basket", "app", "memory"): (70, 128, False),
         ("orders-db", "orders-db:9187", "connections"): (35, 100, False),
         **{("api", f"api{number}:80", "descriptors"): (12, 1024, False) for number in range(5)},
         ("pages", "pages:9121", "memory"): (60, 64, True),
@@ -99,6 +121,33 @@ async def test_resources_are_found_by_what_their_metrics_measure_and_can_be_read
     assert (read.cursor, read.gaps, removed) == ("", (), ())
     assert summary(again) == summary(read.found)
     assert all(each.series.values.size > 100 for each in read.found if each.series.service != "basket")
+
+
+async def test_the_pods_of_a_workload_are_one_resource_that_outlives_a_restart(shop):
+    url, window = shop
+    restart = window.end - timedelta(minutes=10, seconds=15)
+    async with source_at(url, "pods") as source:
+        before = (await source.capacities(Window(start=window.start, end=restart), 100)).found
+        after = await source.capacities_of(tuple(each.locator for each in before), window)
+    [cart] = [each for each in before if each.series.instance == "cart-xxxxx"]
+    assert assess(cart, restart) is not None
+    replaced = restart + timedelta(minutes=5)  # this history has no staleness markers, so the old pods linger
+    assert is_clear(next(each for each in after if each.id == cart.id), replaced, window.end)
+    assert (len(before), {each.id for each in after} < {each.id for each in before}) == (6, True)
+    assert {each.series.instance: round(each.series.values[-1] / each.limit, 1) for each in after} == {
+        "cart-xxxxx": 0.1,
+        "cart-worker-xxxxx": 0.5,
+        "db-0": 0.1,
+        "db-1": 0.9,
+        "vm:80": 0.0,
+    }
+
+
+async def test_a_limit_that_was_raised_once_does_not_hide_a_risk(shop):
+    url, window = shop
+    async with source_at(url, "pods") as source:
+        [raised] = [each for each in (await source.capacities(window, 100)).found if each.series.instance == "db-1"]
+    assert assess(raised, window.end).limit == 1000
 
 
 async def test_scans_with_a_small_budget_continue_until_every_resource_is_read(shop, monkeypatch):
