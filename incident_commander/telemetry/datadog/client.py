@@ -3,6 +3,8 @@
 https://docs.datadoghq.com/api/latest/metrics/ and https://docs.datadoghq.com/api/latest/logs/
 """
 
+import asyncio
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from urllib.parse import urlsplit
@@ -13,6 +15,7 @@ from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from ...domain.breaker import Breaker
 from ...domain.telemetry import FloatArray
+from .. import http_answers
 from ..json_api import ApiError, RateLimitedApi, Remedies
 
 KEYS = "IC_DATADOG_API_KEY and IC_DATADOG_APP_KEY"
@@ -132,6 +135,24 @@ class DatadogClient(RateLimitedApi):
         if status in (400, 422):
             return ApiError(reason, "correct the metric in IC_DATADOG_METRICS, or IC_DATADOG_ENV")
         return ApiError(reason, REACH)
+
+
+class ScanClient(DatadogClient):
+    """A client that leaves half of the organisation's rate limit to incidents."""
+
+    _reserved_until = 0.0
+
+    async def _send(self, request: httpx.Request) -> http_answers.Answer:
+        if (pause := self._reserved_until - time.monotonic()) > 60:
+            reason = f"the rest of the rate limit of {self.name} is kept for incidents for {pause:.0f} s"
+            raise ApiError(reason, "raise its rate limit, or scan less often with IC_RISK_SCAN_MINUTES")
+        await asyncio.sleep(max(pause, 0.0))
+        answer = await super()._send(request)
+        names = ("x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset")
+        limit, left, reset = (http_answers.asked_pause(answer.headers, name) for name in names)
+        if limit and left is not None and 2 * left <= limit:
+            self._reserved_until = time.monotonic() + (reset or 0.0)
+        return answer
 
 
 def _said(errors: JsonValue) -> str:

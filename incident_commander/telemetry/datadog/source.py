@@ -4,17 +4,20 @@ import re
 import time
 from collections.abc import Awaitable, Sequence
 from dataclasses import dataclass
+from decimal import Decimal
 from pathlib import Path
 from typing import TypeVar
 
 from ...domain.breaker import Breaker
 from ...domain.ports import SourceUnavailable
+from ...domain.risk import Capacities, Capacity
 from ...domain.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal, Window
 from ...domain.texts.wording import counted
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError, checked_secret, checked_url
 from ..source import SourceMisconfigured, SourceState, State, told
-from .client import DatadogClient
+from .capacities import NAME, Scan
+from .client import DatadogClient, ScanClient
 from .logs import DatadogLogs
 from .metrics import DatadogMetrics
 from .readings import load_readings
@@ -54,6 +57,8 @@ class DatadogSource(HttpSource):
         SourceMisconfigured: A setting or the metrics file is not valid.
     """
 
+    scan_name = NAME
+
     def __init__(self, at: DatadogAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> None:
         if not at.api_key or not at.app_key:
             raise SourceMisconfigured("Datadog needs both IC_DATADOG_API_KEY and IC_DATADOG_APP_KEY; set the other too")
@@ -66,7 +71,9 @@ class DatadogSource(HttpSource):
             "DD-APPLICATION-KEY": checked_secret("IC_DATADOG_APP_KEY", at.app_key),
         }
         self._client = DatadogClient(url, headers, seconds, breaker)
-        self._metrics = DatadogMetrics(self._client, load_readings(at.metrics), f"env:{env}" if env else "*")
+        self._scan_client, readings = ScanClient(url, headers, 3 * seconds, None), load_readings(at.metrics)
+        self._scan = Scan(self._scan_client, readings, env)
+        self._metrics = DatadogMetrics(self._client, readings, f"env:{env}" if env else "*")
         self._logs = DatadogLogs(self._client, env)
         super().__init__(self._client, self._metrics.close, self._logs.close)
         self._missing: dict[Signal, Sequence[Gap]] = {}
@@ -79,6 +86,23 @@ class DatadogSource(HttpSource):
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return the error and warning lines of a window."""
         return await self._noted("logs", self._logs.logs(window))
+
+    async def scan_cost(self, most_queries: int) -> Decimal | None:
+        """Return None, because Datadog does not charge for queries."""
+        return None
+
+    async def capacities(self, window: Window, most_queries: int, cursor: str = "") -> Capacities:
+        """Read the history of the resources that have a limit. See `CapacityPort`."""
+        return await self._scan.capacities(window, most_queries, cursor)
+
+    async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:
+        """Read some resources again. See `CapacityPort`."""
+        return await self._scan.capacities_of(locators, window)
+
+    async def close(self) -> None:
+        """Cancel running reads and close both clients."""
+        await super().close()
+        await self._scan_client.close()
 
     async def check(self) -> SourceState:
         """Check the source by running an investigation's metric queries and a log search."""
