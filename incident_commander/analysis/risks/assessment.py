@@ -12,7 +12,7 @@ from ...domain.telemetry import Change, FloatArray
 from ..anomalies.deviations import clean
 from ..forecast import Forecast, time_to_limit
 from ..forecast.trend_line import line_to_limit
-from .growth import BLOCKS, LONGEST_HORIZON_SECONDS, Growth, find_growth, restarts, scale_of
+from .growth import BLOCKS, LONGEST_HORIZON_SECONDS, Growth, find_growth, moving, restarts, scale_of
 from .sentences import ADVICE, expiry_evidence, growth_evidence, headline
 
 _PLOTTED_POINTS = 60
@@ -109,19 +109,13 @@ def _left_at_renewal(times: FloatArray, values: FloatArray, limit: float) -> flo
 
 def _forecast(growth: Growth, limit: float) -> Forecast | None:
     """Forecast the moving peak, mean or trough that grows. Return None unless it is likely to cross the limit."""
-    times, values = growth.times, growth.values
-    ends = np.flatnonzero(times >= times[times < times[0] + growth.block_seconds][-1])
-    ends = ends[:: -(1 + ends.size // 96)][::-1]
-    starts = np.searchsorted(times, times[ends] - growth.block_seconds, side="right")
-    moving = np.array([growth.statistic.reduce(values[a : b + 1]) for a, b in zip(starts, ends, strict=True)])
-    if growth.statistic is np.add:
-        moving = moving / (ends + 1 - starts)
-    found = time_to_limit(times[ends], moving - moving[-1] + growth.level, limit, "above", 2 * growth.horizon_seconds)
+    times, curve = moving(growth.statistic, growth.times, growth.values, growth.block_seconds)
+    found = time_to_limit(times, curve - curve[-1] + growth.level, limit, "above", 2 * growth.horizon_seconds)
     if found is None or not found.going_to or found.earliest is None:
         return None
     # The moving statistic is smoother than the series, so the interval is widened by the unevenness and the noise.
-    seconds, factor = (limit - growth.level) / growth.rate, 1 + _LEAST_ERROR + growth.unevenness
-    noise = float(np.median(np.abs(np.diff(values, 2)))) / growth.rate
+    seconds, factor = (limit - growth.level) / growth.rate, 1 + _LEAST_ERROR + 0.5 * growth.unevenness
+    noise = float(np.median(np.abs(np.diff(growth.values, 2)))) / growth.rate
     latest = None if found.latest is None else max(found.latest, seconds * factor + noise)
     return replace(found, seconds=seconds, earliest=min(found.earliest, seconds / factor), latest=latest)
 

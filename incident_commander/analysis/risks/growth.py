@@ -79,6 +79,17 @@ def restarts(values: FloatArray, limit: float) -> list[int]:
     return [] if stays_full else [int(index) + 1 for index in np.flatnonzero(ends)]
 
 
+def moving(statistic: np.ufunc, times: FloatArray, values: FloatArray, block: float) -> tuple[FloatArray, FloatArray]:
+    """Return up to 400 times, and the statistic of the `block` seconds that end at each of them."""
+    if not times.size:
+        return times, values
+    first = np.searchsorted(times, times[0] + block) - 1
+    ends = np.arange(times.size - 1, first - 1, -(1 + times.size // 400))[::-1]
+    starts = np.searchsorted(times, times[ends] - block, side="right")
+    reduced = statistic.reduceat(values, np.column_stack((starts, ends + 1)).ravel()[:-1])[::2]
+    return times[ends], reduced / (ends + 1 - starts) if statistic is np.add else reduced
+
+
 def _growths(times: FloatArray, values: FloatArray, limit: float, shortest_seconds: float) -> Iterator[Growth]:
     """Yield the growth in each window that has one, beginning with the longest window."""
     ages, recent = times[-1] - times[::-1], values[::-1]
@@ -91,10 +102,12 @@ def _growths(times: FloatArray, values: FloatArray, limit: float, shortest_secon
     screened = could_cross & (counts >= BLOCKS) & (blocks * BLOCKS >= shortest_seconds)
     for block, reach, count in zip(blocks[screened], reaches[screened], counts[screened], strict=True):
         starts = np.searchsorted(ages[:count], block * np.arange(BLOCKS + 1))
-        if not (starts[1:] > starts[:-1]).all():
+        sizes = starts[1:] - starts[:-1]
+        if not sizes.all():
             continue
         for statistic in (np.add, np.maximum, np.minimum):
-            curve = _reduce(statistic, recent[:count], starts[:-1])[::-1].tolist()
+            reduced = statistic.reduceat(recent[:count], starts[:-1])
+            curve = (reduced / sizes if statistic is np.add else reduced)[::-1].tolist()
             if sorted(set(curve)) == curve and (
                 growth := _growth(times, values, limit, statistic, curve, float(block), float(reach), int(count))
             ):
@@ -109,12 +122,14 @@ def _growth(
     """Return the growth in the last `count` samples, whose blocks have the rising values `curve`, if it is a risk."""
     rises, rise = np.diff(curve), curve[-1] - curve[0]
     mean = rise / rises.size
-    if rises.min() < _UNEVEN * mean or rises.max() > 2.5 * mean or rise < 0.005 * scale_of(values, limit):
+    if rises.min() < _UNEVEN * mean or rises.max() > 2.5 * mean or rise < 0.015 * scale_of(values, limit):
         return None
-    earlier = _blocks(statistic, times[:-count], values[:-count], block)
-    climb = float((earlier - np.minimum.accumulate(earlier)).max()) if earlier.size >= BLOCKS else np.inf
+    ends, earlier = moving(statistic, times[:-count], values[:-count], block)
+    is_long = times[-count] - times[0] >= BLOCKS * block
+    climb = float((earlier - np.minimum.accumulate(earlier)).max()) if is_long else np.inf
     # Old peaks do not explain a rise that is much larger than every earlier one, unless it only refills a recent drop.
-    if not _stands_out(earlier[-BLOCKS:] if rise > 2 * climb else earlier, curve[-1], mean, limit):
+    compared = ends >= (times[-count] - BLOCKS * block if rise > 2 * climb else times[0])
+    if compared.any() and not _stands_out(ends[compared], earlier[compared], block, curve, limit):
         return None
     times, values = times[-count:], values[-count:]
     falls, is_last = np.maximum.accumulate(values) - values, times > times[-1] - block
@@ -128,42 +143,33 @@ def _growth(
         level = curve[-1]
     elif _has_stalled(times, values):
         return None
-    rate = float(rises[1:].mean())
+    rate = float(max(rises[1:].mean(), rises[-2:].min()))
     is_straight = is_plain or rises.min() > 0.8 * mean
     horizon = min((reach if is_straight else _REACH) * BLOCKS * block, LONGEST_HORIZON_SECONDS)
-    slowing = min(1.0, float(rises[-2:].sum() / (rises[1] + max(rises[0], rises[2])))) ** (1 / 3)
+    slowing = min(1.0, float(rises[-2:].sum() / rises[:2].sum())) ** (1 / 3)
+    if rises[-3] > rises[-2] > rises[-1]:
+        slowing = min(slowing, float(rises[-1] / rises[-3]) ** 0.5)
     ahead = rate * float((slowing ** np.linspace(1.5, 1.5 + horizon / block, 16)).mean()) * horizon / block
     if not level < limit <= level + ahead:
         return None
     return Growth(times, values, statistic, block, level, rate / block, float(rises[1:].std()) / rate, horizon)
 
 
-def _stands_out(earlier: FloatArray, latest: float, mean_rise: float, limit: float) -> bool:
-    """Return whether the growth has clearly left the range of the earlier blocks, and is faster than their drift."""
-    if earlier.size < 2:
-        return bool((earlier < latest).all())
-    swing, top, moves = float(np.ptp(earlier)), float(earlier.max()), np.diff(earlier)
-    if latest < top + min(max(0.4 * (limit - top), 0.15 * swing), 0.4 * swing):
+def _stands_out(times: FloatArray, earlier: FloatArray, block: float, curve: list[float], limit: float) -> bool:
+    """Return whether a curve has clearly left the range of the earlier values, and rises faster than they drifted."""
+    swing, top = float(np.ptp(earlier)), float(earlier.max())
+    # A history that is only a few windows long has seen few peaks, so the next one may well be higher.
+    least = 0.15 if times[-1] - times[0] > 3 * BLOCKS * block else 0.35
+    if curve[-1] < top + min(max(0.4 * (limit - top), least * swing), 0.4 * swing):
         return False
-    return moves.size < 3 or bool(mean_rise > _DRIFT * np.median(np.abs(moves - np.median(moves))))
+    moves = (earlier - np.interp(times - block, times, earlier))[times >= times[0] + block]
+    return not moves.size or bool(np.diff(curve).mean() > _DRIFT * np.median(np.abs(moves - np.median(moves))))
 
 
 def _has_stalled(times: FloatArray, values: FloatArray) -> bool:
     """Return whether the wait for a new peak is much longer than any earlier wait."""
     peaks = times[np.diff(np.maximum.accumulate(values), prepend=-np.inf) > 0]
     return peaks.size < 2 or bool(times[-1] - peaks[-1] > 2 * np.diff(peaks).max())
-
-
-def _blocks(statistic: np.ufunc, times: FloatArray, values: FloatArray, block: float) -> FloatArray:
-    """Return the statistic of each block that has samples, the oldest first."""
-    if not times.size:
-        return values
-    return _reduce(statistic, values, np.flatnonzero(np.diff((times[-1] - times) // block, prepend=-1.0)))
-
-
-def _reduce(statistic: np.ufunc, values: FloatArray, starts: np.typing.NDArray[np.intp]) -> FloatArray:
-    reduced: FloatArray = statistic.reduceat(values, starts)
-    return reduced / (np.append(starts[1:], values.size) - starts) if statistic is np.add else reduced
 
 
 def _without_daily_pattern(times: FloatArray, values: FloatArray) -> FloatArray | None:
@@ -173,7 +179,8 @@ def _without_daily_pattern(times: FloatArray, values: FloatArray) -> FloatArray 
         return None
     hours = np.arange(48) * DAY / 48
     table = np.interp(times[0] + DAY * np.arange(days)[:, None] + hours, times, values)
-    table -= table.mean(axis=1, keepdims=True)
+    means = table.mean(axis=1)
+    table -= means[:, None] + np.median(np.diff(means)) * (hours / DAY - 0.5)
     profile = np.sort(table, axis=0)[days // 2]
     if np.abs(table - profile).mean() >= 0.6 * np.abs(table).mean():
         return None

@@ -35,7 +35,7 @@ def test_a_disk_that_has_filled_since_a_release_is_reported_with_that_release():
     release = Change(at=NOW - timedelta(hours=72), service="orders-db", kind="deploy", reference="v42", summary="v42")
     unrelated = release.model_copy(update={"at": NOW - timedelta(hours=30), "reference": "v43"})
     risk = assess(capacity(used, limit=200e9, unit="bytes"), NOW, [unrelated, release])
-    assert risk.what == "orders-db's disk will be full in 31 to 38 hours."
+    assert risk.what == "orders-db's disk will be full in 31 to 39 hours."
     assert risk.evidence == "Usage has grown by 1.2 GB an hour since Tuesday's release (v42)."
     assert risk.probability > 0.8
     assert len(risk.points) == 60
