@@ -1,4 +1,4 @@
-"""`bench risks`: scans simulated services for two weeks, and counts false risks and real ones that are found in time."""
+"""`bench risks`: scans simulated services, and counts false risks and real ones that are reported in time."""
 
 import time
 from collections import Counter
@@ -157,8 +157,8 @@ _PLANTED: dict[str, tuple[Pattern, float, tuple[float, float]]] = {
     "fast leak": (lambda rng: np.full(_HOURS.size, rng.uniform(0.2, 0.6)), 1.0, (0.5, 2)),
     "slow leak": (lambda rng: np.full(_HOURS.size, rng.uniform(0.3, 0.8)), 1.0, (2, 12)),
     "accelerating leak": (lambda rng: np.full(_HOURS.size, rng.uniform(0.2, 0.6)), 1.3, (2, 12)),
-    "leak under garbage collection": (lambda rng: _scaled(rng, _teeth(rng, rng.uniform(0.05, 5)), (0.4, 0.7)), 1, (2, 12)),
+    "leak in a collected heap": (lambda rng: _scaled(rng, _teeth(rng, rng.uniform(0.05, 5)), (0.4, 0.7)), 1.0, (2, 12)),
     "growth under log rotation": (lambda rng: _scaled(rng, _teeth(rng, 24), (0.4, 0.7)), 1.0, (3, 12)),
     "growth under a daily pattern": (lambda rng: _scaled(rng, _daily(rng), (0.4, 0.7)), 1.0, (3, 12)),
-}  # fmt: skip
+}
 """For each kind of real risk: its pattern, the exponent of its growth, and the range of days until it crosses."""

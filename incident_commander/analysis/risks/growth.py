@@ -58,6 +58,8 @@ def find_growth(times: FloatArray, values: FloatArray, limit: float) -> Growth |
     found = list(_growths(times, values, limit, 0.0))
     if not found and (adjusted := _without_daily_pattern(times, values)) is not None:
         found = list(_growths(times, adjusted, limit, DAY))
+    if not found and (peaks := _line_of_peaks(times, values)) is not None:
+        found = list(_growths(times, peaks, limit, times[-1] - times[0]))
     soonest = min(((limit - each.level) / each.rate for each in found), default=0.0)
     return next((each for each in found if (limit - each.level) / each.rate <= 1.5 * soonest), None)
 
@@ -146,10 +148,10 @@ def _growth(
     rate = float(max(rises[1:].mean(), rises[-2:].min()))
     is_straight = is_plain or rises.min() > 0.8 * mean
     horizon = min((reach if is_straight else _REACH) * BLOCKS * block, LONGEST_HORIZON_SECONDS)
-    slowing = min(1.0, float(rises[-2:].sum() / rises[:2].sum())) ** (1 / 3)
-    if rises[-3] > rises[-2] > rises[-1]:
-        slowing = min(slowing, float(rises[-1] / rises[-3]) ** 0.5)
-    ahead = rate * float((slowing ** np.linspace(1.5, 1.5 + horizon / block, 16)).mean()) * horizon / block
+    # Growth that slows is continued as a geometric series. The first block is left out if the growth began within it.
+    first = int(rises[0] < rises[1])
+    slowing = min(1.0, float(rises[-2:].sum() / rises[first : first + 2].sum())) ** (1 / (3 - first))
+    ahead = rate * float((slowing ** np.linspace(2.5, 2.5 + horizon / block, 16)).mean()) * horizon / block
     if not level < limit <= level + ahead:
         return None
     return Growth(times, values, statistic, block, level, rate / block, float(rises[1:].std()) / rate, horizon)
@@ -185,3 +187,14 @@ def _without_daily_pattern(times: FloatArray, values: FloatArray) -> FloatArray 
     if np.abs(table - profile).mean() >= 0.6 * np.abs(table).mean():
         return None
     return np.asarray(values + profile.max() - np.interp(times - times[0], hours, profile, period=DAY))
+
+
+def _line_of_peaks(times: FloatArray, values: FloatArray) -> FloatArray | None:
+    """Return the line through the peaks of a sawtooth if they climb evenly. Its teeth may be longer than a block."""
+    peaks = np.flatnonzero(-np.diff(values) > 0.3 * np.ptp(values))
+    if not 4 <= peaks.size <= 2 * BLOCKS or times[-1] - times[peaks[-1]] > 1.2 * np.diff(times[peaks]).max():
+        return None
+    slopes = np.diff(values[peaks]) / np.diff(times[peaks])
+    if slopes.min() <= _EVEN * abs(slopes.mean()):
+        return None
+    return np.asarray(values[peaks[-1]] + slopes.mean() * (times - times[peaks[-1]]))

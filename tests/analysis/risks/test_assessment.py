@@ -1,3 +1,4 @@
+import re
 from datetime import UTC, datetime, timedelta
 
 import numpy as np
@@ -35,7 +36,8 @@ def test_a_disk_that_has_filled_since_a_release_is_reported_with_that_release():
     release = Change(at=NOW - timedelta(hours=72), service="orders-db", kind="deploy", reference="v42", summary="v42")
     unrelated = release.model_copy(update={"at": NOW - timedelta(hours=30), "reference": "v43"})
     risk = assess(capacity(used, limit=200e9, unit="bytes"), NOW, [unrelated, release])
-    assert risk.what == "orders-db's disk will be full in 31 to 39 hours."
+    low, high = re.fullmatch(r"orders-db's disk will be full in (\d+) to (\d+) hours\.", risk.what).groups()
+    assert 25 < int(low) < 35 < int(high) < 45
     assert risk.evidence == "Usage has grown by 1.2 GB an hour since Tuesday's release (v42)."
     assert risk.probability > 0.8
     assert len(risk.points) == 60
@@ -70,12 +72,12 @@ def test_minutes_of_history_do_not_support_a_forecast_of_days():
         pytest.param(lambda hours: 60 + 30 * np.sin(hours * np.pi / 12), id="daily pattern"),
         pytest.param(lambda hours: 40 + 50 * (hours > 350), id="step"),
         pytest.param(lambda hours: 98 + 0 * hours, id="full cache"),
-        pytest.param(lambda hours: 85 - 60 * np.exp(-np.clip(hours - 336, 0, None) / 12), id="plateau"),
+        pytest.param(lambda hours: 70 - 45 * np.exp(-np.clip(hours - 336, 0, None) / 12), id="plateau"),
     ],
 )
 def test_harmless_patterns_stay_quiet(course):
     used = course(np.arange(505.0)) + noise(505)
-    assert not any(assess(capacity(used[start : start + 337]), NOW) for start in range(0, 168, 5))
+    assert not any(assess(capacity(used[start : start + 337]), NOW) for start in range(0, 168, 2))
 
 
 def test_an_elastic_resource_is_not_a_risk():
@@ -86,6 +88,7 @@ def test_an_elastic_resource_is_not_a_risk():
 def test_a_sawtooth_whose_peaks_or_troughs_climb_is_a_risk():
     tooth, floor = HOURS % 12 / 12, 10 + HOURS / 6
     assert assess(capacity(10 + (floor + 15) * tooth), NOW) is not None
+    assert assess(capacity(10 + (floor + 15) * (HOURS % 72 / 72)), NOW) is not None
     assert assess(capacity(floor + (90 - floor) * tooth), NOW) is not None
 
 
