@@ -16,6 +16,7 @@ from .growth import BLOCKS, LONGEST_HORIZON_SECONDS, Growth, find_growth, moving
 from .sentences import ADVICE, expiry_evidence, growth_evidence, headline
 
 _PLOTTED_POINTS = 60
+_LIKELY = 0.8
 _OVERDUE = 0.75
 """A renewal is overdue when the time left is below this share of the time that was left at earlier renewals."""
 _LEAST_ERROR = 0.1
@@ -111,7 +112,7 @@ def _forecast(growth: Growth, limit: float) -> Forecast | None:
     """Forecast the moving peak, mean or trough that grows. Return None unless it is likely to cross the limit."""
     times, curve = moving(growth.statistic, growth.times, growth.values, growth.block_seconds)
     found = time_to_limit(times, curve - curve[-1] + growth.level, limit, "above", 2 * growth.horizon_seconds)
-    if found is None or not found.going_to or found.earliest is None:
+    if found is None or found.probability < _LIKELY or found.earliest is None:
         return None
     # The moving statistic is smoother than the series, so the interval is widened by the unevenness and the noise.
     seconds, factor = (limit - growth.level) / growth.rate, 1 + _LEAST_ERROR + 0.5 * growth.unevenness

@@ -128,17 +128,19 @@ def _growth(
         return None
     ends, earlier = moving(statistic, times[:-count], values[:-count], block)
     is_long = times[-count] - times[0] >= BLOCKS * block
-    climb = float((earlier - np.minimum.accumulate(earlier)).max()) if is_long else np.inf
+    climb = float(_falls(-earlier).max()) if is_long else np.inf
     # Old peaks do not explain a rise that is much larger than every earlier one, unless it only refills a recent drop.
     compared = ends >= (times[-count] - BLOCKS * block if rise > 2 * climb else times[0])
     if compared.any() and not _stands_out(ends[compared], earlier[compared], block, curve, limit):
         return None
     times, values = times[-count:], values[-count:]
-    falls, is_last = np.maximum.accumulate(values) - values, times > times[-1] - block
+    falls, is_last = _falls(values), times > times[-1] - block
     is_plain = rise > _FAR * min(climb, 2 * float(falls.max()))
-    if not is_plain and rises.min() < _EVEN * mean:
-        return None
-    if falls[-1] > 1.5 * falls[~is_last].max() + 0.5 * mean:
+    jumps = np.sort(np.diff(values))
+    is_steps = count > 2 * BLOCKS and jumps[-3:].sum() + min(0.0, jumps[0]) > 0.65 * rise > -3 * jumps[2]
+    was_freed = falls[-1] > 1.5 * falls[~is_last].max() + 0.5 * mean
+    is_one_tooth = statistic is not np.add and rise < 2 * climb and _falls(values[count // 3 :]).max() < mean
+    if is_steps or was_freed or is_one_tooth or (not is_plain and rises.min() < _EVEN * mean):
         return None
     level = float(values[is_last].max())
     if level - values[times < times[0] + block].max() < 0.5 * rise:
@@ -168,6 +170,10 @@ def _stands_out(times: FloatArray, earlier: FloatArray, block: float, curve: lis
     return not moves.size or bool(np.diff(curve).mean() > _DRIFT * np.median(np.abs(moves - np.median(moves))))
 
 
+def _falls(values: FloatArray) -> FloatArray:
+    return np.maximum.accumulate(values) - values
+
+
 def _has_stalled(times: FloatArray, values: FloatArray) -> bool:
     """Return whether the wait for a new peak is much longer than any earlier wait."""
     peaks = times[np.diff(np.maximum.accumulate(values), prepend=-np.inf) > 0]
@@ -184,7 +190,7 @@ def _without_daily_pattern(times: FloatArray, values: FloatArray) -> FloatArray 
     means = table.mean(axis=1)
     table -= means[:, None] + np.median(np.diff(means)) * (hours / DAY - 0.5)
     profile = np.sort(table, axis=0)[days // 2]
-    if np.abs(table - profile).mean() >= 0.6 * np.abs(table).mean():
+    if np.abs(table - profile).mean() >= 0.45 * np.abs(table).mean():
         return None
     return np.asarray(values + profile.max() - np.interp(times - times[0], hours, profile, period=DAY))
 
@@ -192,9 +198,10 @@ def _without_daily_pattern(times: FloatArray, values: FloatArray) -> FloatArray 
 def _line_of_peaks(times: FloatArray, values: FloatArray) -> FloatArray | None:
     """Return the line through the peaks of a sawtooth if they climb evenly. Its teeth may be longer than a block."""
     peaks = np.flatnonzero(-np.diff(values) > 0.3 * np.ptp(values))
-    if not 4 <= peaks.size <= 2 * BLOCKS or times[-1] - times[peaks[-1]] > 1.2 * np.diff(times[peaks]).max():
+    gaps = np.diff(times[peaks])
+    if not 3 <= gaps.size < 2 * BLOCKS or max(gaps.max(), times[-1] - times[peaks[-1]]) > 1.5 * gaps.min():
         return None
-    slopes = np.diff(values[peaks]) / np.diff(times[peaks])
+    slopes = np.diff(values[peaks]) / gaps
     if slopes.min() <= _EVEN * abs(slopes.mean()):
         return None
     return np.asarray(values[peaks[-1]] + slopes.mean() * (times - times[peaks[-1]]))

@@ -66,7 +66,7 @@ def growth_evidence(
 ) -> str:
     """Describe how fast a resource is being used up, and since when. A release at that time is named."""
     name, size = _unit(max(1.0, (growth.times[-1] - growth.times[0]) / 2))
-    rate = quantity(growth.rate * size, capacity.series.unit).replace("%", " percentage points")
+    rate = quantity(float(f"{growth.rate * size:.2g}"), capacity.series.unit).replace("%", " percentage points")
     subject = "Usage has grown" if capacity.direction == "above" else "The amount that is left has fallen"
     pace = f"{subject} by {rate} {'an' if name == 'hour' else 'a'} {name}"
     if restarts:

@@ -171,3 +171,10 @@ def test_the_order_of_the_rows_does_not_matter_and_the_interval_is_in_order(
     times = [t if t is not None else np.inf for t in (forecast.earliest, forecast.seconds, forecast.latest)]
     assert times == sorted(times)
     assert (forecast.seconds is not None) <= (forecast.probability >= 0.5)
+
+
+def test_the_interval_of_a_long_series_allows_for_the_scatter_of_its_samples() -> None:
+    trend = 30 + 0.01 * np.arange(4000)
+    calm, scattered = (ask(trend + size * (np.arange(4000) // 2 % 5 - 2), 80, 2000) for size in (0.0, 2.0))
+    assert scattered.seconds == pytest.approx(calm.seconds, rel=0.1)
+    assert scattered.earliest < calm.earliest - 100 * STEP
