@@ -39,8 +39,10 @@ def assess(capacity: Capacity, now: datetime, changes: Sequence[Change] = ()) ->
     growth = find_growth(times, values, limit)
     if growth is None or now.timestamp() - times[-1] > BLOCKS * growth.block_seconds:
         return None
-    forecast = _forecast(growth, limit)
-    if forecast is None:
+    # Growth that is close to the noise must have been visible a little earlier too.
+    ends = np.searchsorted(times, times[-1] - growth.block_seconds * np.array((0.5, 0.75, 1.0)), side="right")
+    persists = growth.is_plain or any(find_growth(times[:end], values[:end], limit) for end in ends)
+    if not persists or (forecast := _forecast(growth, limit)) is None:
         return None
     began = _time(_onset(times, values, growth))
     evidence = growth_evidence(capacity, growth, began, now, changes, len(restarts(values, limit)))

@@ -36,6 +36,7 @@ class Growth:
         level: The current value from which the growth continues.
         rate: The growth per second.
         unevenness: The standard deviation of that rate from block to block, as a share of the rate.
+        is_plain: Whether the growth far exceeds the noise.
     """
 
     times: FloatArray
@@ -46,6 +47,7 @@ class Growth:
     rate: float
     unevenness: float
     horizon_seconds: float
+    is_plain: bool
 
 
 def find_growth(times: FloatArray, values: FloatArray, limit: float) -> Growth | None:
@@ -156,7 +158,9 @@ def _growth(
     ahead = rate * float((slowing ** np.linspace(2.5, 2.5 + horizon / block, 16)).mean()) * horizon / block
     if not level < limit <= level + ahead:
         return None
-    return Growth(times, values, statistic, block, level, rate / block, float(rises[1:].std()) / rate, horizon)
+    return Growth(
+        times, values, statistic, block, level, rate / block, float(rises[1:].std()) / rate, horizon, is_plain
+    )
 
 
 def _stands_out(times: FloatArray, earlier: FloatArray, block: float, curve: list[float], limit: float) -> bool:
