@@ -9,7 +9,7 @@ import numpy as np
 from numpy.random import Generator
 
 from ..analysis.risks import assess
-from ..domain.base import Value
+from ..domain.base import ServiceName, Value
 from ..domain.risk import Capacity, Risk
 from ..domain.telemetry import FloatArray, MetricSeries
 from .figures import or_dash, table
@@ -82,7 +82,7 @@ def _reports(values: FloatArray, scans: range) -> Iterator[Risk]:
     times = _EPOCH + 3600 * _HOURS
     for hour in scans:
         seen = slice(hour - _HISTORY, hour + 1)
-        series = MetricSeries("service", "used", "ratio", times[seen], values[seen])
+        series = MetricSeries(ServiceName("service"), "used", "ratio", times[seen], values[seen])
         if risk := assess(Capacity(series, "other", 1.0), datetime.fromtimestamp(times[hour], UTC)):
             yield risk
 
