@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 
 import numpy as np
 
@@ -12,6 +12,7 @@ from ..domain.telemetry import Change
 
 LONGEST_GAP_SHARE = 0.25
 """A crossing could hide in a gap in the data that is longer than this share of the time since a risk was found."""
+SOON = timedelta(hours=1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +41,11 @@ def readings_of(
         elif risk is not None:
             readings[each.id] = Reading(risk)
     return readings
+
+
+def needs_second_sighting(risk: Risk) -> bool:
+    """Return whether a risk may be brief: a defect, or growth so fast that it is often a single burst of work."""
+    return risk.defect is not None or (risk.kind != "expiry" and risk.expected_at - risk.at < SOON)
 
 
 def _known_until(capacity: Capacity, since: datetime) -> float:

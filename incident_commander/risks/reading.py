@@ -21,15 +21,16 @@ class Progress(Value):
     """The last scan of a source.
 
     Attributes:
-        defects, earlier_defects: The IDs of the defects seen in this pass over all resources, and in the one before.
+        seen, seen_earlier: The IDs of the risks that need a second sighting, from this pass over all resources and from
+            the one before.
     """
 
     cursor: str = ""
     tried_at: UtcDatetime | None = None
     scanned_at: UtcDatetime | None = None
     problem: str = ""
-    defects: tuple[str, ...] = ()
-    earlier_defects: tuple[str, ...] = ()
+    seen: tuple[str, ...] = ()
+    seen_earlier: tuple[str, ...] = ()
 
     @property
     def has_failed(self) -> bool:

@@ -14,7 +14,7 @@ from ..domain.telemetry import Change, Window
 from ..response.workers import Workers
 from ..store import Database
 from ..store.risks import forget_outcomes, open_risks, unscored_risks
-from .assessing import Reading, readings_of
+from .assessing import Reading, needs_second_sighting, readings_of
 from .coverage import covered
 from .reading import HISTORY, MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
 from .tracking import MISSES_TO_LEAVE, track
@@ -103,29 +103,24 @@ class Scanner:
                 await self._store(known, {}, now)
                 return Progress(cursor=last.cursor, tried_at=now, scanned_at=last.scanned_at)
             read = await port.capacities(window, MOST_QUERIES, last.cursor)
-            ids = {each.id for each in read.found}
-            again = tuple({each.locator: None for each in known if each.defect is None and each.id not in ids})
+            found = {each.id for each in read.found}
+            again = tuple({each.locator: None for each in known if each.defect is None and each.id not in found})
             capacities = (*read.found, *(await port.capacities_of(again, window) if again else ()))
-        defects = {risk.id: risk for risk in (risk_of_defect(each, name, now) for each in read.defects)}
-        confirmed, seen = (
-            {*last.earlier_defects, *last.defects, *(each.id for each in known)},
-            {*last.defects, *defects},
-        )
-        readings = {key: Reading(risk) for key, risk in defects.items() if key in confirmed}
+        readings = {risk.id: Reading(risk) for risk in (risk_of_defect(each, name, now) for each in read.defects)}
         found_at, changes = {each.id: each.found_at for each in known}, await self._changes(window)
         for start in range(0, len(capacities), RESOURCES_AT_ONCE):
             await self._make_way(patience)
             batch = capacities[start : start + RESOURCES_AT_ONCE]
             readings |= (await self.workers.run(readings_of, batch, found_at, now, changes)).value
+        doubtful = {key for key, each in readings.items() if each.risk and needs_second_sighting(each.risk)}
+        unconfirmed, seen = doubtful.difference(last.seen_earlier, last.seen, found_at), doubtful.union(last.seen)
         # One scan may check only some services, so a defect is missed only if a whole pass has not seen it.
-        await self._store(
-            [each for each in known if not (each.defect and (read.cursor or each.id in seen))], readings, now
-        )
-        done = last.updated(
-            {"cursor": read.cursor, "tried_at": now, "scanned_at": now, "problem": problem_of(read.gaps)}
-        )
-        ids_seen = tuple(sorted(seen))
-        return done.updated({"defects": ids_seen} if read.cursor else {"defects": (), "earlier_defects": ids_seen})
+        checked = [each for each in known if not (each.defect and (read.cursor or each.id in seen))]
+        await self._store(checked, {key: each for key, each in readings.items() if key not in unconfirmed}, now)
+        done, ids = Progress(tried_at=now, scanned_at=now, problem=problem_of(read.gaps)), tuple(sorted(seen))
+        if read.cursor:
+            return done.updated({"cursor": read.cursor, "seen": ids, "seen_earlier": last.seen_earlier})
+        return done.updated({"seen_earlier": ids})
 
     async def _store(self, known: Sequence[TrackedRisk], readings: dict[str, Reading], now: datetime) -> None:
         async with self.database.read() as unit:

@@ -1,4 +1,4 @@
-"""The scan for risks stays quiet in the healthy periods of the recorded systems, with two exceptions."""
+"""The scan for risks stays quiet in the healthy periods of the recorded systems."""
 
 from datetime import timedelta
 
@@ -7,23 +7,22 @@ import pytest
 from incident_commander.analysis.risks import assess
 from incident_commander.domain.risk import CapacityPort
 from incident_commander.domain.telemetry import Window
+from incident_commander.risks.assessing import needs_second_sighting
 
 from . import archive, systems
 from .connected import connected
 
 SCAN_SECONDS = 900
-KNOWN = {("datasync", "healthy-hour", "memory"), ("ticketshop", "soon-after", "memory")}
-"""The false risks that remain. Other programs on the recording machine took half of its memory within minutes."""
 
 
 @pytest.mark.full
 @pytest.mark.parametrize("name", systems.names())
-async def test_no_new_false_risk_is_reported_before_a_fault_begins(name):
+async def test_no_false_risk_is_reported_before_a_fault_begins(name):
     system, false, services, seconds, resources = systems.named(name), {}, set(), 0.0, 0
     for scenario in archive.scenarios(system):
         recording = archive.load(system, scenario)
         end = recording.onset if recording.faults else recording.end
-        seconds += end - recording.start
+        seconds, seen = seconds + end - recording.start, set()
         for at in reversed(range(int(end), int(recording.start) + 120, -SCAN_SECONDS)):
             async with connected(system, recording, at) as (sources, scene):
                 (port,) = (each for each in sources.every if isinstance(each, CapacityPort))
@@ -31,8 +30,9 @@ async def test_no_new_false_risk_is_reported_before_a_fault_begins(name):
                 assert (read.gaps, read.cursor) == ((), "")
                 services |= {each.series.service for each in read.found}
                 resources = max(resources, len(read.found))
-                risks = filter(None, (assess(each, scene.now()) for each in read.found))
-                false |= {(scenario, each.id): each for each in risks}
+                risks = [risk for each in read.found if (risk := assess(each, scene.now()))]
+                false |= {(scenario, r.id): r for r in risks if r.id in seen or not needs_second_sighting(r)}
+                seen = {each.id for each in risks}
     print(f"\n{name}: {len(false)} false, {len(services)} services, {resources} resources, {seconds / 3600:.1f} hours")
     assert resources
-    assert not [each.what for (scenario, _), each in false.items() if (name, scenario, each.kind) not in KNOWN]
+    assert not [each.what for each in false.values()]

@@ -142,3 +142,8 @@ async def test_a_resource_that_cannot_be_read_is_not_counted(site):
     site.disks.used = {}
     await site.scan(30, 100)
     assert (await site.score(), (await site.events("risk.scored"))[0]["status"]) == ({}, "unknown")
+
+
+async def test_a_resource_that_would_run_out_within_an_hour_needs_two_sightings(site):
+    assert await site.scan(19.2) == []
+    assert len(await site.scan(19.5)) == 1

@@ -22,6 +22,8 @@ _EVEN, _UNEVEN = 0.55, 0.1
 """The smallest rise between two blocks as a share of the mean rise. It may be uneven if it far exceeds the noise."""
 _FAR = 6.0
 """Growth far exceeds the noise if it is this many times larger."""
+_ALIKE = 0.15
+"""The smallest rise on an earlier day, as a share of today's, that counts as the same daily pattern."""
 _DRIFT = 3.0
 """The rise from block to block must be this many times the median deviation of the earlier moves between blocks."""
 
@@ -62,6 +64,7 @@ def find_growth(times: FloatArray, values: FloatArray, limit: float) -> Growth |
         found = list(_growths(times, adjusted, limit, DAY))
     if not found and (peaks := _line_of_peaks(times, values)) is not None:
         found = list(_growths(times, peaks, limit, times[-1] - times[0]))
+    found = [each for each in found if not _ends_with_the_day(times, values, limit, each)]
     soonest = min(((limit - each.level) / each.rate for each in found), default=0.0)
     return next((each for each in found if (limit - each.level) / each.rate <= 1.5 * soonest), None)
 
@@ -172,6 +175,21 @@ def _stands_out(times: FloatArray, earlier: FloatArray, block: float, curve: lis
         return False
     moves = (earlier - np.interp(times - block, times, earlier))[times >= times[0] + block]
     return not moves.size or bool(np.diff(curve).mean() > _DRIFT * np.median(np.abs(moves - np.median(moves))))
+
+
+def _ends_with_the_day(times: FloatArray, values: FloatArray, limit: float, growth: Growth) -> bool:
+    """Return whether growth is a stronger version of a daily rise, and would end below the limit as that rise does."""
+    start, now, rise = growth.times[0], times[-1], float(np.ptp(growth.values))
+    days = DAY * np.arange(1, (start - times[0]) // DAY + 1)
+    if now - start >= DAY or days.size < 4:
+        return False
+    before = np.interp(np.linspace(start, now, 12) - days[:, None], times, values)
+    after = np.interp(np.linspace(now, start + DAY, 24) - days[:, None], times, values)
+    rises = before[:, -1] - before.min(axis=1)
+    alike = (rises > _ALIKE * rise) & (after.max(axis=1) - after[:, -1] > rises / 2)
+    if alike.mean() < 0.5:
+        return False
+    return bool(values[-1] + rise * np.median((after.max(axis=1) - before[:, -1])[alike] / rises[alike]) < limit)
 
 
 def _falls(values: FloatArray) -> FloatArray:

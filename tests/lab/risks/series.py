@@ -12,27 +12,40 @@ DAY, STEP, PER_DAY = 86400.0, 900.0, 96
 SHOWN, N = 28 * PER_DAY, 42 * PER_DAY + 1
 T = np.arange(N) / PER_DAY  # The simulation measures time in days.
 LIMITS = {
-    "disk": 2.0**30 * np.array([20, 50, 100, 500, 2000]), "memory": 2.0**30 * np.array([0.5, 1, 2, 4, 8, 16, 64]),
-    "inodes": [655360, 3276800, 6553600], "descriptors": [1024, 4096, 65536], "connections": [100, 200, 500, 5000],
-    "credits": [288, 576, 1440], "quota": [1000, 5000, 100000],
+    "disk": 2.0**30 * np.array([20, 50, 100, 500, 2000]),
+    "memory": 2.0**30 * np.array([0.5, 1, 2, 4, 8, 16, 64]),
+    "inodes": [655360, 3276800, 6553600],
+    "descriptors": [1024, 4096, 65536],
+    "connections": [100, 200, 500, 5000],
+    "credits": [288, 576, 1440],
+    "quota": [1000, 5000, 100000],
 }
 # A family appears several times in a list to make it more common.
 MIX = {
-    "memory": 7 * ["flat"] + 3 * ["garbage_collection", "deploy_sawtooth"] + 2 * ["cache_warmup", "traffic"]
+    "memory": 7 * ["flat"]
+    + 3 * ["garbage_collection", "deploy_sawtooth"]
+    + 2 * ["cache_warmup", "traffic"]
     + ["release_steps", "nightly_job", "spikes"],
-    "disk": 5 * ["flat"] + 4 * ["slow_growth"] + 3 * ["daily_rotation"]
-    + 2 * ["weekly_rotation", "retention", "compaction"] + ["nightly_job", "weekly_job", "release_steps"],
+    "disk": 5 * ["flat"]
+    + 4 * ["slow_growth"]
+    + 3 * ["daily_rotation"]
+    + 2 * ["weekly_rotation", "retention", "compaction"]
+    + ["nightly_job", "weekly_job", "release_steps"],
     "inodes": 5 * ["flat"] + 2 * ["slow_growth"] + ["daily_rotation", "retention"],
     "descriptors": 4 * ["flat"] + 3 * ["traffic"] + ["deploy_sawtooth", "release_steps", "spikes"],
     "connections": 5 * ["traffic"] + 3 * ["flat"] + ["nightly_job", "spikes"],
-    "quota": 2 * ["flat", "slow_growth"] + ["release_steps", "weekly_job"], "credits": ["burst_credits"],
+    "quota": 2 * ["flat", "slow_growth"] + ["release_steps", "weekly_job"],
+    "credits": ["burst_credits"],
 }
 # Each row gives a family, the number of its series, and the kinds of resource that it affects.
 PROBLEMS = [
-    ("steady_growth", 8, ["disk", "disk", "inodes", "quota"]), ("rotation_stops", 6, ["disk", "disk", "inodes"]),
+    ("steady_growth", 8, ["disk", "disk", "inodes", "quota"]),
+    ("rotation_stops", 6, ["disk", "disk", "inodes"]),
     ("release_leak", 10, ["memory", "memory", "descriptors", "connections"]),
-    ("growth_on_cycle", 4, ["connections", "memory"]), ("growth_on_sawtooth", 4, ["disk", "memory"]),
-    ("accelerating_growth", 4, ["disk", "inodes", "quota"]), ("credits_not_refilling", 4, ["credits"]),
+    ("growth_on_cycle", 4, ["connections", "memory"]),
+    ("growth_on_sawtooth", 4, ["disk", "memory"]),
+    ("accelerating_growth", 4, ["disk", "inodes", "quota"]),
+    ("credits_not_refilling", 4, ["credits"]),
 ]
 
 
@@ -73,7 +86,7 @@ def _service(rng):
     days = np.r_[-15, days[(days % 7 < 5) & (rng.random(len(days)) < rng.choice([0.15, 0.3, 0.5, 0.85]))]]
     keep = rng.random(N) > rng.choice([0, 0.002, 0.02], p=[0.5, 0.4, 0.1])
     for start in rng.integers(1, SHOWN, rng.poisson(0.8)):
-        keep[start:start + int(np.clip(rng.lognormal(2.2, 1.1), 2, 144))] = False
+        keep[start : start + int(np.clip(rng.lognormal(2.2, 1.1), 2, 144))] = False
     return load / load.mean(), days + rng.uniform(9, 18, len(days)) / 24, keep
 
 
@@ -120,7 +133,7 @@ def _shape(rng, family, kind, load, deploys):
         steps = rng.normal(0.06, 0.14, len(deploys)) * (rng.random(len(deploys)) < 5 / len(deploys))
         extra = np.exp(np.cumsum(steps))[release] - 1
     for start in rng.integers(0, N, rng.poisson(20 if family == "spikes" else 0.6)):
-        extra[start:start + rng.integers(1, 9)] += u(0.3, 1.5) if family == "spikes" else u(0.03, 0.25)
+        extra[start : start + rng.integers(1, 9)] += u(0.3, 1.5) if family == "spikes" else u(0.03, 0.25)
     noise = u(0.0003, 0.003) if stored else u(0.003, 0.02) if kind == "memory" else u(0.01, 0.05)
     return (1 + extra) * np.exp(noise * (_wander(rng, 18) + (0.3 if stored else 1) * rng.normal(size=N)))
 
@@ -146,8 +159,18 @@ def _series(rng, service, family, kind, share, keep, begins=None):
     if begins is not None:
         first = np.flatnonzero(values <= 0 if below else values >= size)[0]
         begins, crosses, keep[first] = float(round(begins * DAY)), float(times[first]), True
-    return Series(service, family, kind, "bytes" if kind in ("disk", "memory") else "count", 0.0 if below else size,
-                  "below" if below else "above", times[keep], values[keep], begins, crosses)
+    return Series(
+        service,
+        family,
+        kind,
+        "bytes" if kind in ("disk", "memory") else "count",
+        0.0 if below else size,
+        "below" if below else "above",
+        times[keep],
+        values[keep],
+        begins,
+        crosses,
+    )
 
 
 def healthy(seed):
@@ -182,8 +205,11 @@ def _problem(rng, family, kind, load, deploys):
                 break
         return share, begins
     base = "flat" if kind in ("disk", "inodes", "quota") else str(rng.choice(["flat", "traffic"]))
-    base = {"growth_on_cycle": "traffic", "rotation_stops": "flat",
-            "growth_on_sawtooth": "daily_rotation" if kind == "disk" else "garbage_collection"}.get(family, base)
+    base = {
+        "growth_on_cycle": "traffic",
+        "rotation_stops": "flat",
+        "growth_on_sawtooth": "daily_rotation" if kind == "disk" else "garbage_collection",
+    }.get(family, base)
     usage = _shape(rng, base, kind, load, deploys)
     usage *= u(0.3, 0.7) / usage.max()
     if family == "release_leak":
