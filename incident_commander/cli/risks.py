@@ -29,19 +29,19 @@ def risks(as_json: Annotated[bool, typer.Option("--json", help="Print the result
     read.
     """
     settings = read_settings()
-    found, is_complete = asyncio.run(_scan(settings, saved_settings(settings)))
+    found, is_complete, scanned = asyncio.run(_scan(settings, saved_settings(settings)))
     if as_json:
         typer.echo(json.dumps({"risks": [each.model_dump(mode="json") for each in found]}, indent=2))
     elif found or is_complete:
         lines = (line for each in found for line in wrapped(f"{each.what} {each.evidence} {each.advice}", "- "))
-        typer.echo("\n".join(lines) or "No risks were found.")
+        typer.echo("\n".join(lines) or ("No risks were found." if scanned else "Nothing was scanned."))
     raise typer.Exit(0 if is_complete else 2)
 
 
-async def _scan(settings: Settings, saved: Saved) -> tuple[list[Risk], bool]:
-    """Return the risks, the soonest first, and whether every source could be read."""
+async def _scan(settings: Settings, saved: Saved) -> tuple[list[Risk], bool, int]:
+    """Return the risks, the soonest first, whether every source could be read, and how many were scanned."""
     sources, found, is_complete = sources_of(settings, NoTelemetry(), None, saved), dict[str, Risk](), True
-    ports = [each for each in sources.every if isinstance(each, CapacityPort)]
+    ports, scanned = [each for each in sources.every if isinstance(each, CapacityPort)], 0
     if not ports:
         _warn("No source is connected that can be scanned. Connect one on the Setup page, or set IC_PROMETHEUS_URL.")
     async with existing_database(settings) as database:
@@ -54,6 +54,7 @@ async def _scan(settings: Settings, saved: Saved) -> tuple[list[Risk], bool]:
                 try:
                     if is_scanned(switches or {}, port.scan_name, await port.scan_cost(MOST_QUERIES)):
                         await _read_all(port, found)
+                        scanned += 1
                     else:
                         _warn(f"{port.scan_name} was skipped. An admin can see its cost and switch it on under Risks.")
                 except SourceUnavailable as error:
@@ -64,7 +65,7 @@ async def _scan(settings: Settings, saved: Saved) -> tuple[list[Risk], bool]:
         if database is not None:
             async with database.read() as unit:
                 hidden = await covered(unit, list(found.values()))
-    return sorted((found[key] for key in found.keys() - hidden), key=lambda each: each.expected_at), is_complete
+    return sorted((found[key] for key in found.keys() - hidden), key=lambda one: one.expected_at), is_complete, scanned
 
 
 async def _read_all(port: CapacityPort, found: dict[str, Risk]) -> None:

@@ -129,6 +129,11 @@ class Risk(Value):
     cures: tuple[Cure, ...] = ()
     defect: Defect | None = None
 
+    @property
+    def has_expired(self) -> bool:
+        """Whether this reports an expiry that has passed. That is a fact, so it is not scored as a forecast."""
+        return self.kind == "expiry" and bool(self.points) and self.points[-1][1] < 0
+
 
 class TrackedRisk(Risk):
     """A risk with its history.

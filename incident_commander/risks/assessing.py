@@ -1,7 +1,7 @@
 """Turns what a scan has read into forecasts and verdicts. The server runs this in a worker process."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 import numpy as np
@@ -9,6 +9,7 @@ import numpy as np
 from ..analysis.risks import assess, has_crossed
 from ..domain.risk import Capacity, Risk
 from ..domain.telemetry import Change
+from ..ingest.identity import identify
 
 LONGEST_GAP_SHARE = 0.25
 """A crossing could hide in a gap in the data that is longer than this share of the time since a risk was found."""
@@ -35,7 +36,10 @@ def readings_of(
     """Return a reading for each resource that is at risk now, or whose ID is in `found_at`."""
     readings = {}
     for each in capacities:
-        risk = assess(each, now, changes)
+        named, labels, claim = each, dict(each.labels), each.series.service
+        if labels.get("persistentvolumeclaim") == claim and (owner := identify(labels).service):  # as for an alert
+            named = replace(each, series=replace(each.series, service=owner), subject=f"{each.subject} {claim}".strip())
+        risk = (found := assess(named, now, changes)) and found.updated({"id": each.id})
         if since := found_at.get(each.id):
             readings[each.id] = Reading(risk, has_crossed(each, since), _known_until(each, since))
         elif risk is not None:

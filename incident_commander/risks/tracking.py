@@ -30,8 +30,8 @@ async def track(unit: Unit, risk_id: str, reading: Reading, now: datetime, *, is
         return
     risk = _updated(before, reading)
     risk = risk.updated({"is_listed": False}) if is_covered else risk
-    if risk.defect is not None:
-        is_over = risk.misses >= MISSES_TO_LEAVE
+    if risk.defect is not None or before.has_expired:  # not scored; a forecast after a renewal is a new risk
+        is_over = risk.misses >= MISSES_TO_LEAVE or before.has_expired != risk.has_expired
     elif is_over := (status := _status(before, reading, now)) != "open":
         await _record(unit, before.updated({"status": status}), now)
         if status == "passed" and reading.risk is not None:  # it stays in the list, and its new forecast is scored too

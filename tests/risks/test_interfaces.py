@@ -6,7 +6,9 @@ from decimal import Decimal
 
 import numpy as np
 import pytest
+import typer
 
+from incident_commander.cli.risks import risks as risks_command
 from incident_commander.store.risks import put_risk
 
 from ..access.team import team_in
@@ -43,6 +45,13 @@ async def test_the_api_respects_teams_and_asks_an_admin_to_accept_the_cost(site,
         assert (await member.put("/api/risks/sources", json=blind)).status_code == 403
         assert (await team.operator.put("/api/risks/sources", json=blind)).status_code == 409
         assert (await team.operator.put("/api/risks/sources", json=blind | {"monthly_usd": 28.8})).json()["is_on"]
+
+
+def test_the_command_says_that_nothing_was_scanned_if_nothing_is_connected(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(typer.Exit) as ended:
+        risks_command()
+    assert (ended.value.exit_code, capsys.readouterr().out) == (0, "Nothing was scanned.\n")
 
 
 @pytest.mark.full

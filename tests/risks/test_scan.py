@@ -1,4 +1,5 @@
 import asyncio
+from dataclasses import replace
 from datetime import timedelta
 from decimal import Decimal
 from unittest.mock import AsyncMock
@@ -8,7 +9,9 @@ import pytest
 
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.findings import Defect
+from incident_commander.domain.telemetry import Window
 from incident_commander.ingest import Intake
+from incident_commander.risks.assessing import readings_of
 
 from ..ingest.worlds import Worlds
 from .installation import START, filling, freed_at
@@ -147,3 +150,36 @@ async def test_a_resource_that_cannot_be_read_is_not_counted(site):
 async def test_a_resource_that_would_run_out_within_an_hour_needs_two_sightings(site):
     assert await site.scan(19.2) == []
     assert len(await site.scan(19.5)) == 1
+
+
+def expiring(site, seconds_left):
+    read = site.disks.capacities_of
+
+    async def certificates(locators, window):
+        [disk] = await read(locators, window)
+        latest = replace(disk.series, timestamps=disk.series.timestamps[-1:], values=disk.series.values[-1:])
+        return (replace(disk, series=latest, kind="expiry", limit=0, direction="below"),)
+
+    site.disks.used, site.disks.capacities_of = {"orders": seconds_left}, certificates
+
+
+async def test_an_expiry_that_has_passed_is_found_once_and_never_scored(site):
+    expiring(site, lambda hours: 3600 * (np.where(hours < 4, -24, 100) - hours))
+    assert [each.has_expired for each in await site.scan(0, 1, 2, 3)] == [True]
+    assert len(await site.events("risk.found")) == 1
+    assert [each.has_expired for each in await site.scan(5, 6, 7)] == [False]
+    assert (await site.score(), await site.events("risk.scored")) == ({}, [])
+
+
+async def test_an_expiry_that_was_forecast_is_scored_once_and_stays_listed(site):
+    expiring(site, lambda hours: 3600 * (1.2 - hours))
+    assert [each.has_expired for each in await site.scan(0, 1, 2, 3, 4, 5)] == [True]
+    assert await site.score() == {"unattended": 1, "came_true": 1}
+
+
+async def test_a_volume_is_named_after_its_workload_and_keeps_its_id(site):
+    site.disks.used = {(claim := "data-orders-db-0"): filling}
+    [disk] = await site.disks.capacities_of((claim,), Window(start=START - timedelta(days=4), end=START))
+    volume = replace(disk, labels=(("persistentvolumeclaim", claim),))
+    risk = readings_of([volume], {}, START, ())[volume.id].risk
+    assert (risk.id, risk.service, risk.subject) == (volume.id, "orders-db", claim)

@@ -26,15 +26,16 @@ _FULL = 0.995
 
 
 def assess(capacity: Capacity, now: datetime, changes: Sequence[Change] = ()) -> Risk | None:
-    """Return the risk that a resource runs out, or None if it is not expected to or has already run out."""
+    """Return the risk that a resource runs out, or None. Of those that have run out, only an expiry is a risk."""
     times, values, limit = _rising(capacity, now)
-    if capacity.is_elastic or not times.size or values[-1] >= limit:
+    has_expired = capacity.kind == "expiry" and times.size and values[-1] > limit and (times.size < 2 or np.ptp(values))
+    if capacity.is_elastic or not times.size or (values[-1] >= limit and not has_expired):
         return None
     if capacity.kind == "expiry":
         left, renewed_at = limit - float(values[-1]), _left_at_renewal(times, values, limit)
-        if left > LONGEST_HORIZON_SECONDS or (renewed_at is not None and left > _OVERDUE * renewed_at):
+        if left > LONGEST_HORIZON_SECONDS or (renewed_at is not None and left > max(0, _OVERDUE * renewed_at)):
             return None
-        evidence = expiry_evidence(_time(times[-1] + left), renewed_at)
+        evidence = expiry_evidence(_time(times[-1] + left), renewed_at, has_expired=left < 0)
         return _risk(capacity, now, Forecast(1.0, left, left, left, 1.0, float(values[-1])), evidence)
     growth = find_growth(times, values, limit)
     if growth is None or now.timestamp() - times[-1] > BLOCKS * growth.block_seconds:

@@ -1,5 +1,6 @@
 """Writes what a risk's reader sees: what will happen, the evidence, and the advice."""
 
+import re
 from collections.abc import Sequence
 from datetime import datetime, timedelta
 
@@ -27,11 +28,13 @@ _OUTCOMES: dict[RiskKind, str] = {
     "memory": "{service} will run out of memory",
     "descriptors": "{service} will run out of file descriptors",
     "connections": "{service} will reach its connection limit",
-    "expiry": "{service}'s certificate will expire",
+    "expiry": "{service}'s {thing} will expire",
     "credits": "{service} will run out of burst credits",
     "quota": "{service} will reach its quota",
     "other": "{service} will reach the limit of {metric}",
 }
+_EXPIRING = {"certificate": "cert|ssl|tls|x509", "licence": "licen[cs]e", "token": "token", "domain": "domain"}
+_COUNTED = {"descriptors": "descriptor", "connections": "connection", "inodes": "inode", "credits": "credit"}
 _UNITS = (("day", DAY), ("hour", 3600.0), ("minute", 60.0), ("second", 1.0))
 
 
@@ -39,7 +42,10 @@ def headline(risk: Risk, now: datetime) -> str:
     """Return the sentence that says what will happen and when, counted from `now`."""
     if risk.defect is not None:
         return risk.what
-    outcome = _OUTCOMES[risk.kind].format(service=risk.service, metric=risk.metric)
+    thing = next((name for name, words in _EXPIRING.items() if re.search(words, risk.metric.lower())), risk.metric)
+    if risk.has_expired:
+        return f"{risk.service}'s {thing} expired {_span((now - risk.expected_at).total_seconds())} ago."
+    outcome = _OUTCOMES[risk.kind].format(service=risk.service, metric=risk.metric, thing=thing)
     earliest, expected = ((each - now).total_seconds() for each in (risk.earliest, risk.expected_at))
     latest = expected if risk.latest is None else (risk.latest - now).total_seconds()
     if latest < 1:
@@ -53,10 +59,10 @@ def headline(risk: Risk, now: datetime) -> str:
     return f"{outcome} in {f'{low} to ' if low < high else ''}{counted(high, name)}."
 
 
-def expiry_evidence(expires_at: datetime, left_at_renewal: float | None) -> str:
+def expiry_evidence(expires_at: datetime, left_at_renewal: float | None, *, has_expired: bool = False) -> str:
     """Describe an expiry. `left_at_renewal` is the number of seconds that were left when it was renewed before."""
-    until = f"It is valid until {expires_at:%Y-%m-%d %H:%M} UTC."
-    if left_at_renewal is None:
+    until = f"It {'was' if has_expired else 'is'} valid until {expires_at:%Y-%m-%d %H:%M} UTC."
+    if left_at_renewal is None or has_expired:
         return until
     return f"{until} It was previously renewed about {_span(left_at_renewal)} before it expired, so renewal is overdue."
 
@@ -66,7 +72,11 @@ def growth_evidence(
 ) -> str:
     """Describe how fast a resource is being used up, and since when. A release at that time is named."""
     name, size = _unit(max(1.0, (growth.times[-1] - growth.times[0]) / 2))
-    rate = quantity(float(f"{growth.rate * size:.2g}"), capacity.series.unit).replace("%", " percentage points")
+    rate = quantity(amount := float(f"{growth.rate * size:.2g}"), capacity.series.unit).replace(
+        "%", " percentage points"
+    )
+    if capacity.series.unit == "count" and (noun := _COUNTED.get(capacity.kind)):
+        rate = f"about {counted(round(amount), noun)}" if amount >= 1 else f"about {rate} {noun}s"
     subject = "Usage has grown" if capacity.direction == "above" else "The amount that is left has fallen"
     pace = f"{subject} by {rate} {'an' if name == 'hour' else 'a'} {name}"
     if restarts:

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import math
+import re
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
@@ -21,6 +22,7 @@ from .metrics import LONGEST_QUERY
 from .naming import Naming
 from .pace import INTERVAL, Pace
 from .queries import Queries
+from .readings import selected_names
 from .replicas import ANY_POD, fullest, of_workload, pattern_of, pod_label
 from .resources import Resource, resources_among
 from .survey import measures_of, metadata_of, prefix_of
@@ -99,13 +101,20 @@ class Scan:
         names, warnings = await self._client.names([f'{{{self._match},__name__=~".+"}}'], self._end - 3600, self._end)
         self._gaps += partial_gaps("metrics", warnings)
         measures = await asyncio.to_thread(measures_of, names, await metadata_of(self._client))
-        while start := self._later_start(await self._range("count(up{$match})", self._start), self._start, 0.8):
-            self._start = start
+        resources = await asyncio.to_thread(resources_among, measures, self._queries)
+        used = "|".join(sorted({"up", *(name for each in resources.values() for name in selected_names(each.used))}))
+        ages = f'count({{$match,__name__=~"{used}"}})'
+        try:
+            while start := self._later_start(await self._range(ages, self._start), self._start, 0.8):
+                self._start = start
+        except ApiError as error:  # if the server only refuses so large a query, `_read` finds the age of each page
+            if error.down:
+                raise
         inventory = await self._surveyor.latest()
         self._naming, topology = self._queries.naming.with_jobs(inventory.jobs), inventory.topology
         self._services = topology.main_names()
         self._machines = {alias.lower(): each.name for each in topology.machines for alias in each.aliases}
-        return await asyncio.to_thread(resources_among, measures, self._queries)
+        return resources
 
     async def _read(self, resource: Resource, label: str, page: Sequence[Labels]) -> list[Capacity]:
         """Read a page of resources. Read those that have only just appeared again, with a shorter step."""
@@ -131,8 +140,10 @@ class Scan:
     ) -> Iterator[Capacity]:
         """Yield the capacity, unless the resource has disappeared or its values are not what its name suggests."""
         labels, times, values, unit = used.labels, used.timestamps, used.values, resource.unit
-        name = Naming(resource.named_by).service_of(labels) or self._naming.service_of(labels)
-        service = (self._machines if resource.metric.startswith("node_") else self._services).get(name.lower(), name)
+        stated = _stated_service(labels, self._naming) if resource.named_by else ""
+        name = stated or Naming(resource.named_by).service_of(labels) or self._naming.service_of(labels)
+        aliases = self._machines if resource.metric.startswith("node_") and not stated else self._services
+        service = aliases.get(name.lower(), name)
         limit = float(limits.values[-1]) if limits else 100.0
         if limits and _pod_label(resource, labels):
             values = values * np.interp(times, limits.timestamps, limits.values)
@@ -209,6 +220,13 @@ def _history_query(resource: Resource, label: str, page: Sequence[Labels]) -> st
         used, limit = fullest(f"{used} / ({limit} > 0)" if resource.limit else used, label), fullest(limit, label)
     limits = f' or label_replace({limit}, "{_LIMIT}", "1", "", "")' if resource.limit else ""
     return f"{used}{limits}".replace("$match", ",".join(("$match", *matchers)))
+
+
+def _stated_service(labels: Labels, naming: Naming) -> str:
+    """Return the service that a label states, as for an alert. A ServiceMonitor's label names only the exporter."""
+    names = (labels.get(each, "") for each in ("service", "service_name", "app", "application"))
+    own = (each for each in names if each and not re.fullmatch(f"{naming.scrapers.pattern}|node|blackbox", each))
+    return "" if labels.keys() & {"endpoint", "exported_namespace"} else naming.service_of({"service": next(own, "")})
 
 
 def _pod_label(resource: Resource, labels: Labels) -> str:

@@ -14,13 +14,13 @@ HOURS = np.arange(337.0)
 DAY = 86400.0
 
 
-def capacity(values, *, step=3600.0, kind="disk", limit=100.0, unit="count", **others):
+def capacity(values, *, step=3600.0, kind="disk", limit=100.0, unit="count", metric="used", **others):
     times = NOW.timestamp() - step * np.arange(len(values))[::-1]
-    return Capacity(MetricSeries("orders-db", "used", unit, times, np.array(values, float)), kind, limit, **others)
+    return Capacity(MetricSeries("orders-db", metric, unit, times, np.array(values, float)), kind, limit, **others)
 
 
-def expiry(seconds_left):
-    return capacity(seconds_left, kind="expiry", limit=0.0, direction="below", unit="seconds")
+def expiry(seconds_left, metric="probe_ssl_earliest_cert_expiry"):
+    return capacity(seconds_left, kind="expiry", limit=0.0, direction="below", unit="seconds", metric=metric)
 
 
 def noise(size, deviation=0.3):
@@ -106,6 +106,24 @@ def test_an_expiry_is_reported_two_weeks_ahead():
     assert assess(expiry([15 * DAY]), NOW) is None
     assert assess(expiry([13 * DAY]), NOW).what == "orders-db's certificate will expire in 13 days."
     assert has_crossed(expiry([1800, -1800]), NOW - timedelta(hours=2))
+
+
+def test_an_expiry_that_has_passed_is_reported_unless_it_is_a_placeholder():
+    risk = assess(expiry([-23 * 3600, -DAY]), NOW)
+    assert risk.what == "orders-db's certificate expired 24 hours ago."
+    assert risk.evidence == "It was valid until 2026-03-05 12:00 UTC."
+    assert assess(expiry([-DAY]), NOW).has_expired
+    assert assess(expiry([-DAY] * 5), NOW) is None
+
+
+@pytest.mark.parametrize(("metric", "thing"), [("license_days_left", "licence"), ("key_expiry", "key_expiry")])
+def test_only_a_certificate_is_called_a_certificate(metric, thing):
+    assert assess(expiry([5 * DAY], metric), NOW).what == f"orders-db's {thing} will expire in 5 days."
+
+
+def test_the_growth_of_a_count_is_rounded_and_says_what_is_counted():
+    risk = assess(capacity(100 + 9.62 * HOURS[:60], kind="descriptors", limit=1024.0), NOW)
+    assert risk.evidence.startswith("Usage has grown by about 10 descriptors an hour ")
 
 
 def test_a_certificate_that_is_renewed_automatically_is_reported_only_when_renewal_is_overdue():

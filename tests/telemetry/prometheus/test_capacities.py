@@ -58,6 +58,18 @@ def write(past):
     certificates("licence_days_left", 9)
     certificates("session_expiry_seconds", 3600)
     write_restart(past)
+    write_imported(past)
+
+
+def write_imported(past):
+    """The series are much older than `up`, and have a `service` label."""
+    node = {"job": "node", "instance": "orders-db-1:9100", "service": "orders-db"}
+    past.gauge("up", "imported", lambda t: 1 if t > 2250 else "", **node)
+    past.gauge("node_filesystem_size_bytes", "imported", 1000, mountpoint="/", **node)
+    past.gauge("node_filesystem_avail_bytes", "imported", 300, mountpoint="/", **node)
+    for host, service in (("shop", "shop"), ("blog", "blackbox-exporter")):
+        probe = {"job": "blackbox", "instance": f"https://{host}.example.com", "service": service}
+        past.gauge("probe_ssl_earliest_cert_expiry", "imported", past.end + DAY, **probe)
 
 
 def write_restart(past):
@@ -141,6 +153,18 @@ async def test_the_pods_of_a_workload_are_one_resource_that_outlives_a_restart(s
         "db-1": 0.9,
         "vm:80": 0.0,
     }
+
+
+async def test_history_that_is_older_than_the_up_metric_is_read(shop):
+    async with source_at(shop[0], "imported") as source:
+        found = (await source.capacities(shop[1], 100)).found
+    assert min(each.series.timestamps[-1] - each.series.timestamps[0] for each in found) > 2000
+
+
+async def test_a_service_label_names_the_service_unless_it_names_the_exporter(shop):
+    async with source_at(shop[0], "imported") as source:
+        found = (await source.capacities(shop[1], 100)).found
+    assert {each.series.service for each in found} == {"orders-db", "shop", "https://blog.example.com"}
 
 
 async def test_a_limit_that_was_raised_once_does_not_hide_a_risk(shop):
