@@ -10,6 +10,7 @@ from ..domain.ballot import VOTERS, Rejection, Round, SignedBallot, Tally
 from ..domain.base import Digest, JsonObject
 from ..domain.event import PAGER, AgentRun, Event, Update
 from ..domain.findings import Diagnosis, FaultKind, Prediction
+from ..domain.incident import FIX_PREFIX
 from ..domain.labels import CauseLabel
 from ..domain.manual import Hint, Order, Silence
 from ..domain.memory import Correction, Recalled, Remembered
@@ -447,6 +448,8 @@ def _status_changed(event: Event, reason: str) -> EventText:
             title, tone = f"Resolved by {closing.by}", "good"
         else:
             title = f"Closed by {closing.by}" + (f": {text.words(closing.closure)}" if closing.closure else "")
+    elif payload["to"] == "escalated" and event.incident_id.startswith(FIX_PREFIX):
+        title = "The risk was not fixed"
     elif payload["to"] == "open" and payload.get("from") not in ("resolved", "closed"):
         title, tone = "Response resumed", "plain"
     if until := _string(payload, "silenced_until"):

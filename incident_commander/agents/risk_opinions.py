@@ -96,7 +96,7 @@ def _spares_users(risk: Risk, case: Case, plan: Plan, action: Action) -> Answer:
     if (count := _instances(case, action)) is not None:
         return SHOWN, f"{action.target} has {count:.0f} instances, so the others can serve users during the action."
     if not any(check.guard for check in plan.checks):
-        return DOUBTFUL, f"Nothing is known about how {action.target} serves its users."
+        return DOUBTFUL, f"Add request or error metrics for {action.target}, to show whether users would be harmed."
     return PLAUSIBLE, f"The number of instances of {action.target} is unknown, so users might notice the action."
 
 

@@ -24,6 +24,7 @@ from ..response.people import edits, requests
 from ..response.people.hints import hint
 from ..response.stage_context import load_record
 from ..store import Database
+from ..store.manual_changes import NotPossible
 from .body import M, body_of, read_as
 from .incidents import IncidentKey
 from .operators import GUARDED, Acting
@@ -87,7 +88,10 @@ def people_router(services: ApiServices) -> APIRouter:
     @router.post("/api/risks/{risk_id}/fix", status_code=202, tags=["risks"], summary="Start the fix of a risk")
     async def fix(risk_id: str, operator: Acting) -> Incident:
         """Start the offered fix and return its record. The vote, the policy, approval and verification apply."""
-        started = await services.operations.fix_ahead.start(risk_id, operator.name)
+        try:
+            started = await services.operations.fix_ahead.start(risk_id, operator.name)
+        except NotPossible as error:
+            raise Refused(409, "risk_id", risk_id[:64], str(error), "GET /api/risks lists the open risks") from error
         return (await load_record(database, started)).incident
 
     @router.get("/api/silences", summary="List the active and scheduled silences for your services")

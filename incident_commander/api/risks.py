@@ -97,7 +97,7 @@ def risks_router(services: ApiServices) -> APIRouter:
     async def dismiss(risk_id: RiskKey, operator: Acting) -> TrackedRisk:
         return await _known(risk_id, risks.dismiss(risk_id, operator.name))
 
-    @router.post("/{risk_id}/restore", responses=refusals, summary="End a risk's snooze or dismissal")
+    @router.post("/{risk_id}/restore", responses=refusals, summary="Undo a snooze, dismissal or confirmed fix")
     async def restore(risk_id: RiskKey, operator: Acting) -> TrackedRisk:
         return await _known(risk_id, risks.restore(risk_id, operator.name))
 

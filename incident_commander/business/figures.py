@@ -154,8 +154,6 @@ def _counts(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, Fig
             "count",
             f"Predicted problems that were avoided: {averted:,} of {sum(scored):,}."
             if scored
-            else "This figure is available only for practice incidents."
-            if provenance is SIMULATED
             else "No forecast of a risk has been scored yet.",
         ),
         "noise_reduction": figure(

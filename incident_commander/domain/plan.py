@@ -73,6 +73,7 @@ class Check(Value):
             `hold_seconds`.
         risk: Set if the check is that a risk is gone. `forecast` requires that the forecast no longer crosses
             `threshold`, and `defect` that the check named by `metric` no longer finds the defect.
+        resource: The kind of resource that is forecast, such as `disk`.
     """
 
     service: ServiceName
@@ -86,6 +87,7 @@ class Check(Value):
     unit: str = Field(default="", exclude_if=lambda text: not text)
     workload: WatchedWorkload | None = Field(default=None, exclude_if=lambda workload: workload is None)
     risk: Literal["", "forecast", "defect"] = Field(default="", exclude_if=lambda kind: not kind)
+    resource: str = Field(default="", exclude_if=lambda kind: not kind)
 
 
 class Registered(Value):

@@ -138,7 +138,9 @@ class TrackedRisk(Risk):
             means that the resource could not be read when its time came.
         found_at: When a scan first reported the risk.
         fix: The record of the response that fixes the risk ahead of time, if one was started.
-        fixed_at, fixed_by: When an action ran or a person confirmed a fix, and who did.
+        fixed_at, fixed_by: When an action ran or a person confirmed a fix, and who did. A failed fix clears them.
+        fix_result: What the checks say about the action of `fix`. It is empty until the action has run.
+        announced_fix: The last fix whose pending approval was sent to the risk's route.
         is_listed: False if the risk is no longer forecast, or an incident covers it. It is still scored.
         misses: The number of scans in a row that have not found the risk.
         due_at: When the risk is scored if nobody acts. Later forecasts do not move it.
@@ -153,11 +155,18 @@ class TrackedRisk(Risk):
     fix: IncidentId | None = None
     fixed_at: UtcDatetime | None = None
     fixed_by: str = ""
+    fix_result: Literal["", "verifying", "verified", "failed"] = ""
+    announced_fix: IncidentId | None = None
     is_listed: bool = True
     misses: int = 0
     due_at: UtcDatetime | None = None
     before_fix: tuple[Probability, UtcDatetime] | None = None
     paged_at: UtcDatetime | None = None
+
+    @property
+    def is_fixed_by_hand(self) -> bool:
+        """Whether the recorded fix is a person's confirmation, and not an action that ran."""
+        return self.fixed_at is not None and self.fix_result in ("", "failed")
 
 
 class RiskScore(Value):

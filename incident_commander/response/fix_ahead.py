@@ -38,7 +38,7 @@ class FixAhead:
     async def start(self, risk_id: str, by: str) -> IncidentId:
         """Start the fix of a risk and return the ID of its record.
 
-        If a fix is under way or has sent its action, return that one. A fix that ended earlier can be started again.
+        If a fix is under way or has sent its action, return that one. If it failed or sent none, start another.
 
         Raises:
             NotPossible: The risk is not open, it was dismissed or fixed by hand, or no action is offered for it.
@@ -49,8 +49,8 @@ class FixAhead:
         action = await self.offered(risk) if risk else None
         async with self.database.write() as unit:
             if risk is None or (risk := await open_risk(unit.values, risk_id)) is None:
-                raise NotPossible(f"there is no open risk {risk_id[:40]!r}; GET /api/risks lists them")
-            earlier = await unit.incidents.find(risk.fix) if risk.fix else None
+                raise NotPossible(f"there is no open risk {risk_id[:40]!r}")
+            earlier = await unit.incidents.find(risk.fix) if risk.fix and risk.fix_result != "failed" else None
             if earlier and (not earlier.ended_at or await unit.ledger.newest_of(earlier.id, ("action.requested",), 1)):
                 return earlier.id
             if risk.dismissed_by or risk.fixed_at or not risk.is_listed:
@@ -62,7 +62,7 @@ class FixAhead:
             opened: JsonObject = {"title": record.title, "severity": record.severity, "service": risk.service}
             opened |= {"risk": risk.id, "reason": f"It was started by {by}. {risk.what}"}
             await append(unit, record.id, "incident.opened", by, opened)
-            await put_risk(unit.values, risk.updated({"fix": record.id}))
+            await put_risk(unit.values, risk.updated({"fix": record.id, "fix_result": ""}))
         return record.id
 
     async def start_allowed(self, risks: Iterable[TrackedRisk]) -> list[IncidentId]:

@@ -42,6 +42,7 @@ def risk_check(risk: Risk, spec: ActionSpec) -> Check:
         deadline_seconds=spec.takes_seconds + (DEFECT_SECONDS if risk.defect else FORECAST_SECONDS),
         unit=risk.unit,
         risk="defect" if risk.defect else "forecast",
+        resource=risk.kind,
     )
 
 

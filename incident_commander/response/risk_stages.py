@@ -73,14 +73,15 @@ class RiskStages(Stages):
         return "stop"
 
     async def _note_fix(self, context: StageContext) -> None:
-        """Store when the action ran and who is responsible. An action that was rolled back is not a fix."""
+        """Store when the action ran and who is responsible. An action that did not pass its checks is not a fix."""
         record, risk = context.record, context.incident.risk
         if risk is None or record.receipt is None or not record.receipt.applied:
             return
         by = record.approval.by if record.approval else record.events[0].actor
         fixed: dict[str, object] = {"fixed_at": record.receipt.completed_at, "fixed_by": by}
-        if any(event.payload["applied"] for event in record.of_kind("rollback.received")):
-            fixed = {"fixed_at": None, "fixed_by": ""}
+        fixed["fix_result"] = "verified" if record.incident.status == "resolved" else "verifying"
+        if record.incident.status in ("escalated", "closed"):
+            fixed = {"fixed_at": None, "fixed_by": "", "fix_result": "failed"}
         async with self.database.write() as unit:
             stored = await open_risk(unit.values, risk.id)
             if stored and stored.fix == record.incident.id and stored.fixed_at in (None, record.receipt.completed_at):

@@ -18,6 +18,7 @@ from ..paging.routes.routing_file import Route
 from ..paging.service import Notifications
 from ..paging.silenced import covers
 from ..paging.silences import active_silences
+from ..response.fix_ahead import POLICY
 from ..store import Database
 from ..store.risks import open_risk, open_risks, put_risk
 
@@ -34,7 +35,7 @@ _PAGING: tuple[Severity, ...] = ("critical", "high", "medium")
 
 
 async def send_notices(database: Database, notifications: Notifications) -> None:
-    """Queue the pages and the summaries that are due."""
+    """Queue the pages, the requests for approval and the summaries that are due."""
     now, routing = database.now(), notifications.routing
     async with database.read() as unit:
         risks, sent = await open_risks(unit.values), await unit.values.get(_SENT) or {}
@@ -47,6 +48,8 @@ async def send_notices(database: Database, notifications: Notifications) -> None
         if route := _route_to_page(risk, routing, now):
             await _page(database, notifications, risk, route)
         route = routing.route_for(criteria, now)
+        if risk.fix != risk.announced_fix and not risk.fix_result:
+            await _announce_fix(database, notifications, risk, route)
         if (day := _working_day(route, routing, now)) and sent.get(route.key) != day:
             teams.setdefault(route.key, (route, []))[1].append(risk)
     for key, (route, own) in teams.items():
@@ -72,6 +75,19 @@ async def _page(database: Database, notifications: Notifications, risk: TrackedR
         if await notifications.tell_route(unit, route, f"Risk: {one_line(what)}", body, pages=True):
             await put_risk(unit.values, stored.updated({"paged_at": database.now()}))
     notifications.courier.wake()
+
+
+async def _announce_fix(database: Database, notifications: Notifications, risk: TrackedRisk, route: Route) -> None:
+    """Tell a route once that a fix which the policy started is waiting for approval."""
+    async with database.write() as unit:
+        stored = await open_risk(unit.values, risk.id)
+        fix = await unit.incidents.find(stored.fix) if stored and stored.fix else None
+        if not (stored and fix) or fix.status != "awaiting_approval" or stored.announced_fix == fix.id:
+            return
+        if any(each.actor == POLICY for each in await unit.ledger.newest_of(fix.id, ("incident.opened",), 1)):
+            body = f"{headline(risk, database.now())}\nReview the fix: {notifications.page}"
+            if await notifications.tell_route(unit, route, f"Approval needed. {one_line(fix.title)}", body):
+                await put_risk(unit.values, stored.updated({"announced_fix": fix.id}))
 
 
 def _criteria(risk: TrackedRisk, severity: Severity) -> RouteCriteria:

@@ -59,8 +59,14 @@ class RiskService:
         return await self._change(risk_id, "dismissed", by, lambda risk: {"dismissed_by": risk.dismissed_by or by})
 
     async def restore(self, risk_id: str, by: str) -> TrackedRisk:
-        """End a snooze or a dismissal."""
-        return await self._change(risk_id, "restored", by, lambda _: {"snoozed_until": None, "dismissed_by": ""})
+        """End a snooze or a dismissal. If there is neither, take back a person's confirmation of a fix."""
+
+        def restored(risk: TrackedRisk) -> dict[str, object]:
+            is_aside = risk.dismissed_by or (risk.snoozed_until and risk.snoozed_until > self._database.now())
+            unfixed = {"fixed_at": None, "fixed_by": ""} if risk.is_fixed_by_hand and not is_aside else {}
+            return {"snoozed_until": None, "dismissed_by": "", **unfixed}
+
+        return await self._change(risk_id, "restored", by, restored)
 
     async def confirm_fix(self, risk_id: str, by: str) -> TrackedRisk:
         """Record that a person has fixed a risk, unless a fix is already recorded."""

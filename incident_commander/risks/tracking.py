@@ -35,7 +35,7 @@ async def track(unit: Unit, risk_id: str, reading: Reading, now: datetime, *, is
     elif is_over := (status := _status(before, reading, now)) != "open":
         await _record(unit, before.updated({"status": status}), now)
         if status == "passed" and reading.risk is not None:  # it stays in the list, and its new forecast is scored too
-            unfixed = {"fix": None, "fixed_at": None, "fixed_by": ""} if _was_fixed(before) else {}
+            unfixed = {"fix": None, "fixed_at": None, "fixed_by": "", "fix_result": ""} if _was_fixed(before) else {}
             again = {"due_at": _deadline(reading.risk), **unfixed}
             risk, is_over = _updated(risk.updated(again), reading).updated({"is_listed": not is_covered}), False
     if is_over:
@@ -68,7 +68,7 @@ def _status(risk: TrackedRisk, reading: Reading, now: datetime) -> RiskStatus:
     due, is_likely = risk.due_at or _deadline(risk), False
     if _was_fixed(risk) and risk.before_fix is not None:
         due, is_likely = max(due, risk.before_fix[1]), risk.before_fix[0] >= PREVENTED_PROBABILITY
-    if now >= due and reading.known_until >= due.timestamp():
+    if now >= due and reading.known_until >= due.timestamp() and risk.fix_result != "verifying":
         return "prevented" if is_likely else "passed"
     return "unknown" if now > due + WAIT_FOR_DATA else "open"
 

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import numpy as np
@@ -9,6 +10,7 @@ import pytest
 
 from incident_commander.actions.policy import FilePolicy
 from incident_commander.actions.rules import Freeze, Rule
+from incident_commander.agents.event_text import event_text
 from incident_commander.analysis.risks import assess, risk_of_defect
 from incident_commander.business.facts import History
 from incident_commander.consensus.rule import rule
@@ -17,17 +19,25 @@ from incident_commander.domain.plan import ApprovalAnswer
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.risk import Capacities, Capacity, TrackedRisk
 from incident_commander.domain.telemetry import MetricSeries, Window
+from incident_commander.domain.texts.wording import check_text
+from incident_commander.paging.routes.documents import routes_of
+from incident_commander.paging.routes.routing import Routing
+from incident_commander.paging.service import Notifications
 from incident_commander.response.approvals import Approvals
-from incident_commander.response.fix_ahead import FixAhead
+from incident_commander.response.fix_ahead import POLICY, FixAhead
 from incident_commander.response.follow_up import FollowUp
 from incident_commander.response.lifecycle import Lifecycle
+from incident_commander.response.risk_checks import risk_check
 from incident_commander.response.stage_context import load_record
 from incident_commander.response.workers import Timed
+from incident_commander.risks.notices import send_notices
 from incident_commander.store.incident_list import Filters, Moment
 from incident_commander.store.manual_changes import NotPossible
 from incident_commander.store.risks import open_risk, put_risk
+from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.incident import tab_view, top_view
 from incident_commander.views.pages.incident_data import IncidentData
+from incident_commander.views.pages.risks import Risks
 
 from ..consensus.ballot_box import NOW
 from ..store.databases import opened
@@ -131,7 +141,9 @@ async def test_a_leak_is_fixed_once_after_approval_and_never_counts_as_an_incide
     async def while_asked():
         assert await at.fixes.start(risk.id, "Linus") == fix
         (asked,) = await Approvals(at.database, CATALOGUE, AsyncMock()).pending()
-        assert "orders open fds is no longer forecast to reach its limit" in asked.checks[0]
+        assert asked.checks[0] == "within about 2 hours, the resource is no longer forecast to run out"
+        disk = risk_check(risk.updated({"kind": "disk"}), CATALOGUE["grow_storage"])
+        assert check_text(disk) == "within about 2 hours, the disk is no longer forecast to fill"
         async with at.database.read() as unit:
             assert await unit.incident_list.most_urgent(None, Moment(NOW)) is None
             assert not any((await unit.incident_list.counts(Filters(), Moment(NOW))).values())
@@ -175,8 +187,34 @@ async def test_the_agents_can_say_no_and_a_person_can_try_again(at, change, obje
 @pytest.mark.parametrize(("after", "said"), [("leaking", "did not work"), ("unreadable", "could not be verified")])
 async def test_a_forecast_that_still_crosses_or_cannot_be_read_is_not_a_pass(at, after, said):
     at.after = after
-    record = await at.fix(await at.found())
+    risk = await at.found()
+    record = await at.fix(risk)
     assert (record.incident.status, said in record.status_reason) == ("escalated", True)
+    assert event_text(record.latest("incident.status_changed")).title == "The risk was not fixed"
+    stored = await at.stored(risk)
+    assert (stored.fix_result, stored.fixed_at, stored.fixed_by) == ("failed", None, "")
+    assert await at.fixes.start(risk.id, "Grace") != record.incident.id
+    assert (await at.stored(risk)).fix_result == ""
+
+
+@pytest.mark.parametrize(("by", "messages"), [(POLICY, 1), ("Grace", 0)])
+async def test_a_pending_approval_is_listed_first_and_announced_once_if_the_policy_started_it(at, by, messages):
+    risk = await at.found()
+    await at.store(risk.updated({"id": "risk-sooner", "expected_at": NOW}))
+    file = routes_of({"channels": {"team": "json://127.0.0.1/team"}, "routes": [{"notify": "team"}]})
+    notifications = Notifications(at.database, Routing((), file), "https://ic.example/ops")
+    notifications.tell_route = told = AsyncMock(return_value=True)
+    operations, rows = SimpleNamespace(database=at.database, fix_ahead=at.fixes), []
+
+    async def while_asked():
+        await send_notices(at.database, notifications)
+        await send_notices(at.database, notifications)
+        rows.extend((await Risks().views(operations, Address("list", within=(ORDERS,)), NOW))[1])
+
+    await at.respond(await at.fixes.start(risk.id, by), while_asked)
+    assert [(row.id, row.needs_approval) for row in rows] == [(risk.id, True), ("risk-sooner", False)]
+    assert [call.kwargs for call in told.await_args_list if "Approval needed" in call.args[2]] == [{}] * messages
+    assert (await at.stored(risk)).fix_result == "verified"
 
 
 async def test_a_fix_that_makes_something_worse_is_rolled_back_and_is_not_recorded_as_a_fix(at):

@@ -9,6 +9,7 @@ import pytest
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.findings import Defect
 from incident_commander.ingest import Intake
+from incident_commander.store.risks import put_risk
 
 from ..ingest.worlds import Worlds
 from .installation import START, filling, freed_at
@@ -112,6 +113,16 @@ async def test_a_fix_counts_as_prevented_only_when_the_deadline_has_passed(site)
     assert await site.score() == {"prevented": 1}
     await site.scan(402 * 24)
     assert (await stored(site))[0] == ["risk/progress/Disks"]
+
+
+async def test_an_action_is_not_counted_before_its_checks_have_passed(site):
+    (risk,) = await site.scan(0)
+    site.disks.used["orders"] = freed_at(1)
+    for hour, result, score in ((30, "verifying", {}), (31, "verified", {"prevented": 1})):
+        async with site.database.write() as unit:
+            await put_risk(unit.values, risk.updated({"fixed_at": START, "fix_result": result}))
+        await site.scan(hour)
+        assert await site.score() == score
 
 
 async def test_a_fix_after_an_unlikely_forecast_is_not_counted(site, monkeypatch):

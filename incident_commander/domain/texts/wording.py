@@ -335,10 +335,12 @@ def check_text(check: Check) -> str:
     """
     if check.workload:
         return _workload_check_text(check, check.workload)
+    if check.risk == "defect":
+        return f"within {duration(check.deadline_seconds)}, {check.service} no longer has the defect"
     if check.risk:
-        gone = "no longer has the defect" if check.risk == "defect" else "is no longer forecast to reach its limit"
-        subject = check.service if check.risk == "defect" else f"{check.service} {metric_text(check.metric)}"
-        return f"within {duration(check.deadline_seconds)}, {subject} {gone}"
+        what, ends = ("the disk", "fill") if check.resource == "disk" else ("the resource", "run out")
+        hours = counted(round(check.deadline_seconds / 3600), "hour")
+        return f"within about {hours}, {what} is no longer forecast to {ends}"
     unit = check_unit(check)
     if check.guard:
         return (

@@ -1,4 +1,4 @@
-"""The list of risks, which stands below the incidents."""
+"""The list of risks, which stands below the incidents, or first if there are none."""
 
 import reflex as rx
 from reflex.event import EventHandler
@@ -38,6 +38,7 @@ def risks() -> rx.Component:
 
 def _risk(row: RiskRow) -> rx.Component:
     offer = _button(f"Propose fix: {row.offer}", "secondary", RiskState.command, do="fix-risk", risk=row.id)
+    undo = _button("It is not fixed", handler=RiskState.command, do="restore-risk", risk=row.id)
     return rx.el.li(
         rx.el.div(
             rx.el.h3(row.headline),
@@ -50,8 +51,10 @@ def _risk(row: RiskRow) -> rx.Component:
             rx.el.p(row.evidence, class_name="muted"),
             rx.el.p(row.advice),
             rx.el.div(
+                rx.cond(row.needs_approval, rx.el.a("Review the fix", href=row.fix_href, class_name="primary")),
                 rx.cond(row.offer != "", offer),
-                rx.cond(~row.is_fixed, _button("I fixed it", do="confirm-fix", risk=row.id, shown=row.headline)),
+                rx.cond(row.can_confirm, _button("I fixed it", do="confirm-fix", risk=row.id, shown=row.headline)),
+                rx.cond(row.can_undo, undo),
                 _button("Snooze", do="snooze-risk", risk=row.id, shown=row.headline),
                 _button("Dismiss", handler=RiskState.command, do="dismiss-risk", risk=row.id),
                 class_name="buttons",

@@ -101,7 +101,7 @@ def _approve(row: ApprovalRow) -> rx.Component:
                 reason("Reason (optional)", required=False),
             ),
             rx.cond(
-                row.may_cover_class,
+                row.may_cover_class & (LiveState.about.kind != "fix"),
                 rx.el.label(
                     rx.el.input(type="checkbox", name="class"),
                     rx.el.span("Also approve later plans with the action ", row.action, " for this incident"),

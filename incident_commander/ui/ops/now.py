@@ -33,7 +33,7 @@ def now() -> rx.Component:
     changed = also_changed(rx.el.a("Show all", href="?tab=evidence", class_name="quiet-button"))
     return rx.el.div(
         rx.el.div(_answers(), suggestions(first_screen=True), _plots(), _topology(), firing(), class_name="column"),
-        rx.el.div(_why(), changed, latest, ask(), class_name="column"),
+        rx.el.div(_why(), changed, latest, rx.cond(LiveState.about.kind != "fix", ask()), class_name="column"),
         class_name="main-and-side",
     )
 
@@ -80,7 +80,7 @@ def _answers() -> rx.Component:
         ),
         rx.el.dl(
             rx.cond(answers.firing != "", fact("Alerts", answers.firing)),
-            fact("Root cause", cause),
+            rx.cond(LiveState.about.kind == "fix", fact("Risk", answers.what), fact("Root cause", cause)),
             fact("Started", answers.began),
             fact("Affects", answers.affected),
             fact("Response", answers.doing),

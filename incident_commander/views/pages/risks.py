@@ -6,6 +6,7 @@ from functools import partial
 
 from ...analysis.risks import headline
 from ...domain.base import Value
+from ...domain.incident import Incident
 from ...domain.plan import Action
 from ...domain.risk import TrackedRisk
 from ...domain.texts import wording as text
@@ -23,6 +24,7 @@ REST_FACTOR = 20
 """The risks are read again only after the duration of the previous read, multiplied by this factor."""
 _DEFECT_DUE = timedelta(days=1)
 """A defect has no time of failure. It is listed as if it were due after this time."""
+_RESULTS = {"verifying": "Being verified", "verified": "Verified", "failed": "Did not work"}
 
 
 class RiskRow(Value):
@@ -30,6 +32,7 @@ class RiskRow(Value):
 
     Attributes:
         note: Who has snoozed, dismissed or fixed the risk.
+        is_fixed: Whether an action has passed its checks, or a person has confirmed a fix.
         offer: The action that would remove the risk. It is empty if none can be started.
         fix_state, fix_href: The status and the page of the fix that was started.
     """
@@ -43,6 +46,9 @@ class RiskRow(Value):
     plot: ChartView = ChartView()
     note: str = ""
     is_fixed: bool = False
+    can_confirm: bool = False
+    can_undo: bool = False
+    needs_approval: bool = False
     offer: str = ""
     fix_state: str = ""
     fix_href: str = ""
@@ -82,6 +88,7 @@ class Risks:
 
     def __init__(self) -> None:
         self._open: list[TrackedRisk] = []
+        self._fixes: dict[str, Incident | None] = {}
         self._sources, self._offers = Background[list[ScanSource]](), Background[Action | None]()
         self._rest_until = 0.0
 
@@ -100,6 +107,7 @@ class Risks:
     async def views(self, operations: Operations, address: Address, now: datetime) -> tuple[RiskList, Rows, Rows]:
         """Return the list, its rows, and its folded rows. Only viewers of all services see the sources."""
         found, most = await self._read(operations, address.within, now), int(address.get("risks") or SOONEST)
+        found.sort(key=lambda each: not self._needs_approval(each))
         active, folded = ([each for each in found if bool(_folded(each, now)) == hidden] for hidden in (False, True))
         reads = {"sources": operations.risks.sources} if address.within is None and operations.risks.interval else {}
         sources = (await self._sources.latest(reads)).get("sources", []) if reads else []
@@ -125,24 +133,25 @@ class Risks:
             RiskRow(id=each.id, service=each.service, headline=headline(each, now), note=_folded(each, now))
             for each in folded[:most]
         ]
-        rows = [await self._row(operations, each, offers.get(each.id), now) for each in active[:most]]
+        rows = [self._row(each, offers.get(each.id), now) for each in active[:most]]
         return listing, tuple(rows), tuple(aside)
 
     async def _read(self, operations: Operations, within: tuple[str, ...] | None, now: datetime) -> list[TrackedRisk]:
         if (began := time.monotonic()) >= self._rest_until:
             async with operations.database.read() as unit:
-                self._open = await open_risks(unit.values)
+                self._open = found = await open_risks(unit.values)
+                self._fixes = {each.id: await unit.incidents.find(each.fix) for each in found if each.fix}
             self._rest_until = began + REST_FACTOR * (time.monotonic() - began)
         own = (each for each in self._open if within is None or each.service.lower() in within)
         return sorted(
             own, key=lambda each: (bool(each.fixed_at), now + _DEFECT_DUE if each.defect else each.expected_at)
         )
 
-    async def _row(self, operations: Operations, risk: TrackedRisk, offer: Action | None, now: datetime) -> RiskRow:
-        fix = None
-        if risk.fix:
-            async with operations.database.read() as unit:
-                fix = await unit.incidents.find(risk.fix)
+    def _needs_approval(self, risk: TrackedRisk) -> bool:
+        return (fix := self._fixes.get(risk.id)) is not None and fix.status == "awaiting_approval" and not risk.fixed_at
+
+    def _row(self, risk: TrackedRisk, offer: Action | None, now: datetime) -> RiskRow:
+        fix, is_fixed = self._fixes.get(risk.id), risk.is_fixed_by_hand or risk.fix_result == "verified"
         is_busy = risk.fixed_at or (fix and not fix.ended_at)
         return RiskRow(
             id=risk.id,
@@ -152,10 +161,13 @@ class Risks:
             evidence=risk.evidence,
             advice=risk.advice,
             plot=risk_plot(risk),
-            note=f"Fixed by {risk.fixed_by} on {risk.fixed_at:%d %b at %H:%M} UTC" if risk.fixed_at else "",
-            is_fixed=risk.fixed_at is not None,
+            note=f"Fixed by {risk.fixed_by} on {risk.fixed_at:%d %b at %H:%M} UTC" if is_fixed else "",
+            is_fixed=is_fixed,
+            can_confirm=risk.fixed_at is None,
+            can_undo=risk.is_fixed_by_hand,
+            needs_approval=self._needs_approval(risk),
             offer=text.action_text(offer) if offer and not is_busy else "",
-            fix_state=text.status_words(fix) if fix else "",
+            fix_state=_RESULTS.get(risk.fix_result, text.status_words(fix)) if fix else "",
             fix_href=incident_href(fix.id) if fix else "",
         )
 

@@ -107,6 +107,30 @@ async def test_an_offered_fix_is_replaced_by_its_state_once_it_is_started(team):
     assert (started.offer, started.fix_state, started.fix_href) == ("", "Open", f"/ops/incidents/{fix}")
 
 
+async def test_only_a_verified_or_confirmed_fix_shows_as_fixed_and_only_a_confirmation_can_be_undone(team):
+    risk, operations = filling_disk("db", 30), team.commander.operations
+    await pages_with(team, risk)
+    with patch.object(FixAhead, "offered", AsyncMock(return_value=Action(name="restart", target="db"))):
+        risk = risk.updated({"fix": await operations.fix_ahead.start(risk.id, "Ada")})
+    for result, shown, stays in (
+        ("verifying", ("Being verified", False, False), True),
+        ("verified", ("Verified", True, False), True),
+        ("failed", ("Did not work", True, True), False),  # a person has confirmed a fix since
+    ):
+        pages = await pages_with(team, risk.updated({"fix_result": result, "fixed_at": risk.at, "fixed_by": "Ada"}))
+        (row,) = (await pages.page(Address("list"))).risks
+        assert (row.fix_state, row.is_fixed, row.can_undo) == shown
+        await operations.risks.dismiss(risk.id, "Ada")
+        assert (await operations.risks.restore(risk.id, "Ada")).fixed_by == "Ada"
+        assert bool((await operations.risks.restore(risk.id, "Ada")).fixed_at) == stays
+
+
+async def test_a_fix_that_cannot_start_is_refused_in_terms_of_risks(team):
+    await pages_with(team, filling_disk("db", 30))
+    answer = await team.operator.post("/api/risks/risk-db/fix")
+    assert (answer.status_code, answer.json()["error"]["field"], "incident" in answer.text) == (409, "risk_id", False)
+
+
 def test_the_card_keeps_the_incident_that_the_agent_works_on():
     card, risk = agent_cards(())[2], filling_disk("db", 30)
     done = card.updated({"state": "done", "incident": IncidentLink(id="inc-1")})
