@@ -121,7 +121,7 @@ def _shape(rng, family, kind, load, deploys):
     elif family == "retention":
         # Writing increases on some day, and usage levels off once the retention period has passed.
         days = rng.choice([3, 7, 14])
-        total = np.cumsum(load * (1 + u(0.3, 1.5) * (T > u(-5, 20)))) / PER_DAY
+        total = np.cumsum(load * (1 + u(0.3, 1.5) * (u(-5, 20) < T))) / PER_DAY
         expired = np.floor(T) - days
         extra = u(0.5, 3) * (total - np.where(expired < 0, expired, np.interp(expired, T, total))) / days
     elif family in ("nightly_job", "weekly_job"):
@@ -200,8 +200,8 @@ def _problem(rng, family, kind, load, deploys):
     if family == "credits_not_refilling":
         net = _spending(rng, load, u(0.25, 0.6))
         for extra in np.geomspace(1e-4, 0.2, 400):
-            share = _balance(net + extra * (T > begins))
-            if share[T <= end].min() <= 0:
+            share = _balance(net + extra * (begins < T))
+            if share[end >= T].min() <= 0:
                 break
         return share, begins
     base = "flat" if kind in ("disk", "inodes", "quota") else str(rng.choice(["flat", "traffic"]))
@@ -216,7 +216,7 @@ def _problem(rng, family, kind, load, deploys):
         # The faulty release goes out during office hours on a weekday and is never rolled back.
         begins = rng.choice([14, 15, 16, 17, 18, 21, 22, 23, 24, 25]) + u(9, 18) / 24
         end = begins + np.exp(u(np.log(1 / 3), np.log(6)))
-    growth = np.cumsum((load if rng.random() < 0.6 else np.ones(N)) * (T > begins))
+    growth = np.cumsum((load if rng.random() < 0.6 else np.ones(N)) * (begins < T))
     if family == "accelerating_growth":
         growth = np.expm1(u(2, 4) * np.clip((T - begins) / (end - begins), 0, 3))
     elif family == "rotation_stops":
@@ -224,7 +224,7 @@ def _problem(rng, family, kind, load, deploys):
         events = np.arange(-8, 50, rng.choice([1, 1, 7])) + u(0, 0.2)
         begins = events[events <= begins][-1]
         growth = _written(load, events[events < begins])
-    active = (T > begins) & (T <= end)
+    active = (begins < T) & (end >= T)
     return usage + growth * 1.000001 * np.min((1 - usage[active]) / growth[active]), begins
 
 
