@@ -21,10 +21,10 @@ from .candidates import Candidate
 from .links import Link, link_of
 from .plugin_rules import PREFIX, plugin_leads, weight_of
 from .reading import Reading
-from .registry import CANDIDATE_RULES, FOR_ALL_AGENTS
+from .registry import FOR_ALL_AGENTS
 from .remedies import settings_only
 from .resources import SIMULTANEOUS_SECONDS, WAITING, harm_now
-from .weighing import CauseContext
+from .weighing import CANDIDATE_RULES, CauseContext
 
 _CLAIMED, _BORNE_OUT = 0.5, 0.8
 """The impact to assume for an alert that the metrics do not confirm, in [0, 1].

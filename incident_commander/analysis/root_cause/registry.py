@@ -2,25 +2,18 @@
 
 There are two kinds of rule. A "lead rule" reads the observations and suggests causes, which are called leads. A
 "candidate rule" examines one suggested cause and returns clues for or against it. Rules do not know their weights, so
-the same clues can be weighed in different ways.
+the same clues can be weighed in different ways. Candidate rules depend on the leads, so `weighing` registers them.
 """
 
 from collections.abc import Callable, Iterable
-from typing import TYPE_CHECKING
 
 from ...extensions.entry_points import built_in
-from ..clues import Clue, Lead, Passing
+from ..clues import Lead, Passing
 from .reading import Reading
 
-if TYPE_CHECKING:
-    from .candidates import Candidate
-    from .weighing import CauseContext
-
 LeadRule = Callable[[Reading], Iterable[Lead | Passing]]
-CandidateRule = Callable[["Candidate", "CauseContext"], Iterable[Clue]]
 
 LEAD_RULES: dict[str, LeadRule] = {}
-CANDIDATE_RULES: dict[str, CandidateRule] = {}
 FOR_ALL_AGENTS: set[str] = set()
 """The names of the rules that suggest causes to every voting agent. Only the diagnosis agent uses the other rules."""
 
@@ -40,9 +33,3 @@ def shared_lead_rule(function: LeadRule) -> LeadRule:
     """Register a rule that proposes causes to every voting agent."""
     FOR_ALL_AGENTS.add(function.__name__)
     return lead_rule(function)
-
-
-def rule(function: CandidateRule) -> CandidateRule:
-    """Register a rule that judges a proposed cause."""
-    CANDIDATE_RULES[function.__name__] = function
-    return function

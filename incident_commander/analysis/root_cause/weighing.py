@@ -1,5 +1,6 @@
-"""Provides the data for the rules that score candidate causes: the candidates, and the results that the rules share."""
+"""Registers the rules that score candidate causes, and provides the candidates and the results that they share."""
 
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -164,3 +165,13 @@ class CauseContext:
     def blamed(self, service: ServiceName) -> Review | None:
         """Return the review of the change that is blamed for a service's problem, or None."""
         return next((review for review in self.reviews if review.service == service and review.blamed), None)
+
+
+CandidateRule = Callable[[Candidate, CauseContext], Iterable[Clue]]
+CANDIDATE_RULES: dict[str, CandidateRule] = {}
+
+
+def rule(function: CandidateRule) -> CandidateRule:
+    """Register a rule that judges a proposed cause."""
+    CANDIDATE_RULES[function.__name__] = function
+    return function

@@ -9,7 +9,7 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Generic, Protocol, TypeVar
+from typing import Generic, TypeVar
 
 from pydantic import BaseModel, JsonValue, ValidationError
 
@@ -23,6 +23,7 @@ from ..models import ModelTask
 from ..prompts import instructions
 from .citations import Section, Shown, printable
 from .tools import Tool, ToolError, mistake
+from .turns import ToolResult, Turns
 
 A = TypeVar("A", bound=BaseModel)
 T = TypeVar("T")
@@ -121,25 +122,6 @@ class Participants:
     allowance: Allowance
     note: Callable[[Step], Awaitable[None]]
     masks: Masks = field(default_factory=Masks)
-
-
-@dataclass(frozen=True, slots=True)
-class ToolResult:
-    """The result of a tool call, as it is sent to the model."""
-
-    text: str
-    refused: bool = False
-
-
-class Turns(Protocol):
-    """The interface through which the Strands loop runs a conversation."""
-
-    is_over: bool
-    specifications: list[JsonObject]
-
-    async def turn(self, messages: Sequence[JsonObject]) -> Turn: ...
-
-    async def use(self, name: str, arguments: JsonValue) -> ToolResult: ...
 
 
 async def ask(participants: Participants, question: Question[A, T]) -> T | None:

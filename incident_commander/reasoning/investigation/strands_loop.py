@@ -20,7 +20,7 @@ from strands.types.tools import ToolResult, ToolSpec, ToolUse
 
 from ...domain.base import JsonObject
 from ..chat import ANSWER
-from .conversation import Turns
+from .turns import Turns
 
 F = TypeVar("F", bound=BaseModel)
 

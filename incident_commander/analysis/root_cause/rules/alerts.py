@@ -10,8 +10,7 @@ from ...clues import SUPPORTING, Clue
 from ...words import amount
 from ..candidates import Candidate
 from ..reading import Reading
-from ..registry import rule
-from ..weighing import CauseContext
+from ..weighing import CauseContext, rule
 from .topology import graph_certainty, reached_by
 
 _MATTERS = 0.05

@@ -7,10 +7,9 @@ from ...changes.review import Review
 from ...clues import SUPPORTING, Clue
 from ...words import sentence
 from ..candidates import Candidate
-from ..registry import rule
 from ..releases import suspected_releases
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, traffic_factor
-from ..weighing import CauseContext
+from ..weighing import CauseContext, rule
 
 _EXPLAINS = 0.5
 """The evidence score at which a release fully explains symptoms in other services."""

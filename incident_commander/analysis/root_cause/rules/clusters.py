@@ -6,8 +6,7 @@ from ....domain.cluster import Workload, quantity, quantity_text
 from ....domain.texts.fault_texts import hypothesis_phrase
 from ...clues import Clue
 from ..candidates import Candidate
-from ..registry import rule
-from ..weighing import CauseContext
+from ..weighing import CauseContext, rule
 
 _NEARLY_FULL, _HALF = 0.9, 0.5
 _LEAST_BYTES = 2**20

@@ -11,8 +11,8 @@ from ...facts import Fact, form_of
 from ...words import quoted
 from ..candidates import Candidate
 from ..reading import LONGEST_WAIT_SECONDS, Reading
-from ..registry import rule, shared_lead_rule
-from ..weighing import CauseContext
+from ..registry import shared_lead_rule
+from ..weighing import CauseContext, rule
 
 _MEASURED = ("slow", "failing", "busy", "demand")
 _SYMPTOMS = (*_MEASURED, "idle", "held", "error")

@@ -8,9 +8,8 @@ from ....domain.texts.fault_texts import cause_phrase
 from ...clues import Clue, Lead
 from ...words import multiple, sentence
 from ..candidates import Candidate, is_retried
-from ..registry import rule
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, SURGE, is_symptom, jumped, traffic_factor
-from ..weighing import CauseContext
+from ..weighing import CauseContext, rule
 
 _VAGUE: frozenset[FaultKind] = frozenset(("unknown", "queue_backlog", "slow_instance", "service_down"))
 """The kinds of fault that describe how a service fails rather than why. They cannot explain its other faults."""

@@ -5,9 +5,8 @@ from collections.abc import Iterator
 from ....domain.base import ServiceName
 from ...clues import Clue
 from ..candidates import Candidate
-from ..registry import rule
 from ..resources import SIMULTANEOUS_SECONDS
-from ..weighing import CauseContext
+from ..weighing import CauseContext, rule
 
 _MUCH_LATER_SECONDS = 800.0
 _FAINT = 0.4

@@ -9,8 +9,7 @@ from ...clues import SUPPORTING, Clue
 from ..caches import asked_instead
 from ..candidates import LOADS, Candidate
 from ..reading import Reading
-from ..registry import rule
-from ..weighing import CauseContext
+from ..weighing import CauseContext, rule
 
 
 @rule

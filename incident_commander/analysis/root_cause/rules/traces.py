@@ -4,8 +4,7 @@ from collections.abc import Iterator
 
 from ...clues import SLIGHT, Clue
 from ..candidates import Candidate
-from ..registry import rule
-from ..weighing import CauseContext
+from ..weighing import CauseContext, rule
 from .topology import unless_queued
 
 _MUCH, _LITTLE = 0.3, 0.1

@@ -10,8 +10,9 @@ from ....domain.files.text import decoded
 from ....domain.telemetry import Gap
 from ....domain.texts.wording import listed
 from ..documents import COMPRESSED, MOST_UNPACKED_BYTES, Skipped, Unusable, read_blocks
+from .fields import Field
 from .objects import EXPORT, Dump, Exported, collect
-from .syntax import ContainerLog, Field, parts_of
+from .syntax import ContainerLog, parts_of
 
 NAMES = ("kubernetes.json", "kubernetes.yaml", "kubernetes.yml")
 FOLDER = "kubernetes"

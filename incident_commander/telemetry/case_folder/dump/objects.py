@@ -15,7 +15,8 @@ from ....domain.cluster import KINDS, ClusterState, Custom, Event, Node, Object,
 from ....domain.cluster.workloads import RevisionData
 from ..documents import Skipped, Unusable
 from ..fields import shown
-from .syntax import END, ITEM, ContainerLog, Field
+from .fields import END, ITEM, Field
+from .syntax import ContainerLog
 
 EXPORT = "incidentCommander"
 """The name of the List field that holds the `Exported` metadata."""

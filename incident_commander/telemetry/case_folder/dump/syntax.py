@@ -9,13 +9,7 @@ from pydantic import JsonValue
 
 from ....domain.texts.secret_patterns import without_secrets
 from ..documents import Skipped, Unusable
-
-ITEM, END = "items[]", "}"
-Field = tuple[str, JsonValue]
-"""A field of a document, as a (name, value) pair.
-
-Each list item is a separate field with the name `ITEM`, and a field with the name `END` marks the end of the document.
-"""
+from .fields import END, ITEM, Field
 
 _DECODER = json.JSONDecoder()
 _SPACE = re.compile(r"[ \t\n]*")

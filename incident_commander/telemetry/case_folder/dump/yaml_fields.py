@@ -11,7 +11,7 @@ import yaml  # type: ignore[import-untyped]
 from pydantic import JsonValue
 
 from ..documents import Unusable
-from .syntax import END, ITEM, Field
+from .fields import END, ITEM, Field
 
 _DEEPEST = 100
 _WORDS: dict[str, JsonValue] = {"true": True, "True": True, "false": False, "False": False, "null": None, "~": None}
