@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from ..analysis.call_graph import CallGraph
 from ..analysis.cluster.finding import LATENT
-from ..analysis.root_cause.reading import Reading
+from ..analysis.root_cause.reading import IncidentReading
 from ..domain.account import Resource
 from ..domain.base import ServiceName
 from ..domain.cluster import Autoscaler
@@ -33,7 +33,7 @@ def defects_seen(observations: Observations) -> tuple[Defect, ...]:
 
     Defects are attributed to services in the same way as in the diagnosis.
     """
-    return tuple(each.defect for each in Reading(observations).defects if each.finding.certainty > LATENT)
+    return tuple(each.defect for each in IncidentReading(observations).defects if each.finding.certainty > LATENT)
 
 
 def cure_for(defect: Defect) -> ActionName | None:

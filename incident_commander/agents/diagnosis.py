@@ -13,7 +13,7 @@ from ..analysis.facts import form_of
 from ..analysis.logs.database_findings import with_database_findings
 from ..analysis.root_cause.headline import false_alarm, headline, second_fault, state_behind
 from ..analysis.root_cause.ranking import Gathered, Ranking, Row, gather, rank
-from ..analysis.root_cause.reading import Reading
+from ..analysis.root_cause.reading import IncidentReading
 from ..analysis.root_cause.remedies import remedy_for
 from ..analysis.root_cause.walk import State
 from ..analysis.weights import Weights, says
@@ -431,7 +431,7 @@ def _step(lead: Hypothesis | None, state: State | None) -> str:
     return form_of(state.facts[0].form).step.replace("SERVICE", lead.service)
 
 
-def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...], reading: Reading) -> str:
+def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...], reading: IncidentReading) -> str:
     suspect = ranking.hypotheses[0] if ranking.hypotheses else None
     if suspect is not None and suspect.defect is not None:
         doubt = f"Check whether this explains the alert: {suspect.defect.what} " if verdict == "inconclusive" else ""

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 
 from ..actions.catalogue import load_catalogue
 from ..analysis.facts import Fact, form_of
-from ..analysis.root_cause.reading import Reading, reading_of
+from ..analysis.root_cause.reading import IncidentReading, reading_of
 from ..domain.base import Digest, ServiceName, Value
 from ..domain.plan import ActionName, Plan
 from ..domain.telemetry import Observations
@@ -26,7 +26,7 @@ class Objection(Value):
     reason: str
 
 
-Question = Callable[[Fact, Reading], Iterable[Objection]]
+Question = Callable[[Fact, IncidentReading], Iterable[Objection]]
 
 
 def objections(observations: Observations, question: Question) -> tuple[Objection, ...]:
@@ -45,7 +45,7 @@ def overrule(
             scores[plan.digest], why[plan.digest] = _OVERRULED * scores[plan.digest], reason
 
 
-def starts_elsewhere(fact: Fact, reading: Reading) -> Iterable[Objection]:
+def starts_elsewhere(fact: Fact, reading: IncidentReading) -> Iterable[Objection]:
     """Object to acting on the callers of a component that clearly fails by itself. Detection asks this."""
     failing = {each.about for each in reading.facts if _is_clear(each)}
     callers = set(reading.graph.dependents(fact.about)) - failing if _is_clear(fact) else ()
@@ -56,7 +56,7 @@ def starts_elsewhere(fact: Fact, reading: Reading) -> Iterable[Objection]:
     ]
 
 
-def adds_load(fact: Fact, reading: Reading) -> Iterable[Objection]:
+def adds_load(fact: Fact, reading: IncidentReading) -> Iterable[Objection]:
     """Object to sending more work to a dependency that is blocked. Prediction asks this."""
     is_blocked = fact.form in ("locked", "hung", "stalled", "scans") and fact.strength >= _CLEAR * 0.8
     reason = _said("More requests would only wait too", fact)
@@ -64,7 +64,7 @@ def adds_load(fact: Fact, reading: Reading) -> Iterable[Objection]:
     return [Objection(target=name, actions=_MORE_LOAD, reason=reason) for name in names]
 
 
-def cannot_cure(fact: Fact, reading: Reading) -> Iterable[Objection]:
+def cannot_cure(fact: Fact, reading: IncidentReading) -> Iterable[Objection]:
     """Object to the actions that cannot remove a component's clearest fault. Resolution asks this."""
     if not _is_clear(fact) or fact is not next(each for each in reading.facts if each.about == fact.about):
         return []
@@ -75,7 +75,7 @@ def cannot_cure(fact: Fact, reading: Reading) -> Iterable[Objection]:
     return [Objection(target=fact.about, actions=useless, reason=_said("This would not remove the fault", fact))]
 
 
-def nobody_notices(fact: Fact, _: Reading) -> Iterable[Objection]:
+def nobody_notices(fact: Fact, _: IncidentReading) -> Iterable[Objection]:
     """Object to disturbing a component that only its monitoring has lost. Communication asks this."""
     reason = _said("Users are not affected", fact)
     return [Objection(target=fact.about, actions=("restart", "failover"), reason=reason)] * (fact.form == "unmonitored")

@@ -7,7 +7,7 @@ from ..actions.catalogue import ActionSpec, Catalogue, OutOfBounds, load_catalog
 from ..actions.settings import setting_named
 from ..analysis.anomalies.deviations import deviations_seen
 from ..analysis.call_graph import call_graph
-from ..analysis.root_cause.reading import Reading
+from ..analysis.root_cause.reading import IncidentReading
 from ..analysis.root_cause.releases import blamed_release
 from ..analysis.root_cause.volumes import Filler
 from ..analysis.words import sentence
@@ -337,7 +337,7 @@ def _queues_of(hypothesis: Hypothesis, observations: Observations) -> tuple[Serv
     """Return the queues that the suspected service consumes, if the fault is a queue backlog."""
     if hypothesis.fault != "queue_backlog":
         return ()
-    reading = Reading(observations)
+    reading = IncidentReading(observations)
     return tuple(name for name in sorted(reading.names) if hypothesis.service in reading.consumers(name))
 
 

@@ -5,7 +5,7 @@ No other module creates an AWS client. The official client reads endpoints from 
 """
 
 from .account import Account
-from .answers import Answer, Camel, Pascal
+from .answers import AwsResponse, Camel, Pascal
 from .client import Aws, Handlers, Identity, Limits, Place
 from .errors import (
     AwsError,
@@ -22,9 +22,9 @@ from .errors import (
 
 __all__ = [
     "Account",
-    "Answer",
     "Aws",
     "AwsError",
+    "AwsResponse",
     "BadAnswer",
     "Camel",
     "Denied",

@@ -23,7 +23,7 @@ class _Metadata(BaseModel):
     request_id: str = Field(default="", alias="RequestId")
 
 
-class Answer(Camel):
+class AwsResponse(Camel):
     """A complete AWS response, including the request ID that AWS Support asks for."""
 
     metadata: _Metadata = Field(default=_Metadata(), alias="ResponseMetadata")

@@ -20,7 +20,7 @@ from ..domain.traits import World
 from ..store import Database
 from .episodes import Episode
 from .history import History
-from .outcomes import Outcome, Outcomes
+from .outcomes import EpisodeOutcome, Outcomes
 from .past import Stopped
 
 MOST_DAYS = 455
@@ -69,7 +69,7 @@ class Backtest(Value):
     firings: int = 0
     notes: tuple[str, ...] = ()
     episodes: tuple[Episode, ...] = ()
-    found: tuple[Outcome, ...] = ()
+    found: tuple[EpisodeOutcome, ...] = ()
 
     @property
     def world(self) -> World:

@@ -29,7 +29,7 @@ _SAYS: tuple[tuple[ActionName, re.Pattern[str]], ...] = (
 )
 
 
-class Outcome(Value):
+class EpisodeOutcome(Value):
     """The known facts about one episode. An empty value or None means that the fact is unknown.
 
     Attributes:
@@ -57,10 +57,12 @@ class Outcome(Value):
 class Outcomes(Value):
     """The outcomes that people have entered for a backtest."""
 
-    outcomes: tuple[Outcome, ...] = ()
+    outcomes: tuple[EpisodeOutcome, ...] = ()
 
 
-def matched(episodes: Sequence[Episode], outcomes: Sequence[Outcome]) -> tuple[dict[str, Outcome], list[Outcome]]:
+def matched(
+    episodes: Sequence[Episode], outcomes: Sequence[EpisodeOutcome]
+) -> tuple[dict[str, EpisodeOutcome], list[EpisodeOutcome]]:
     """Match outcomes to episodes, first by name and then by the closest time.
 
     Returns:
@@ -74,7 +76,7 @@ def matched(episodes: Sequence[Episode], outcomes: Sequence[Outcome]) -> tuple[d
         elif (at := outcome.paged_at) is not None:
             during = (each for each in episodes if at - each.paged_at >= -BEFORE_PAGE and at <= (each.ended_at or at))
             pairs += nsmallest(_CANDIDATES, ((abs(each.paged_at - at), place, each.name) for each in during))
-    found: dict[str, Outcome] = {}
+    found: dict[str, EpisodeOutcome] = {}
     left = dict(enumerate(outcomes))
     for _, place, name in sorted(pairs):
         if name not in found and place in left:
@@ -82,7 +84,7 @@ def matched(episodes: Sequence[Episode], outcomes: Sequence[Outcome]) -> tuple[d
     return found, list(left.values())
 
 
-def from_changes(episode: Episode, changes: Iterable[Change]) -> Outcome | None:
+def from_changes(episode: Episode, changes: Iterable[Change]) -> EpisodeOutcome | None:
     """Infer an episode's fix from the last change made to its services shortly before the alerts ended."""
     if episode.ended_at is None:
         return None
@@ -96,7 +98,7 @@ def from_changes(episode: Episode, changes: Iterable[Change]) -> Outcome | None:
     if change is None:
         return None
     said = next((action for action, words in _SAYS if words.search(change.summary)), None)
-    return Outcome(
+    return EpisodeOutcome(
         source="changes",
         episode=episode.name,
         fix=said,

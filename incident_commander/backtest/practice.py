@@ -9,7 +9,7 @@ from ..sandbox.alarm_signals import PracticeRules
 from ..telemetry.unconfigured import live_environment
 from .episodes import Episode
 from .history import alerts_of
-from .outcomes import NOBODY, Outcome, Rating
+from .outcomes import NOBODY, EpisodeOutcome, Rating
 from .past import Patience
 from .practice_past import PastIncident, PracticePast
 from .running import ASK_FIRST, Subject
@@ -32,9 +32,9 @@ def practice_subject(past: PracticePast) -> Subject:
     )
 
 
-def _truth(incidents: Sequence[PastIncident], episodes: Sequence[Episode]) -> list[Outcome]:
+def _truth(incidents: Sequence[PastIncident], episodes: Sequence[Episode]) -> list[EpisodeOutcome]:
     return [
-        Outcome(
+        EpisodeOutcome(
             source="simulation",
             episode=episode.name,
             cause_service=incident.answer.service or NOBODY,

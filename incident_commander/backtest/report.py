@@ -14,9 +14,9 @@ from ..domain.plan import Action
 from ..domain.telemetry import Window
 from .action_names import names_action
 from .episodes import Episode
-from .outcomes import NOBODY, Outcome, matched
+from .outcomes import NOBODY, EpisodeOutcome, matched
 
-Answer = Literal["yes", "no", "not known"]
+YesOrNo = Literal["yes", "no", "not known"]
 Naming = Literal["right", "right service", "wrong", "not known"]
 
 _DRAWS = 2000
@@ -41,10 +41,10 @@ class Row(Value):
     """
 
     episode: Episode
-    outcome: Outcome | None
+    outcome: EpisodeOutcome | None
     named: Naming | None
-    agreed: Answer | None
-    harm: Answer | None
+    agreed: YesOrNo | None
+    harm: YesOrNo | None
     minutes_saved: Range | None
 
 
@@ -94,11 +94,11 @@ class Report(Value):
     harm: Tally
     saved: Saving | None
     rows: tuple[Row, ...]
-    unmatched: tuple[Outcome, ...] = ()
+    unmatched: tuple[EpisodeOutcome, ...] = ()
 
 
 def report_of(
-    window: Window, episodes: Sequence[Episode], found: Sequence[Outcome], stated: Sequence[Outcome] = ()
+    window: Window, episodes: Sequence[Episode], found: Sequence[EpisodeOutcome], stated: Sequence[EpisodeOutcome] = ()
 ) -> Report:
     """Evaluate the episodes. Outcomes that people entered (`stated`) override the inferred ones (`found`)."""
     by_people, unmatched = matched(episodes, stated)
@@ -120,17 +120,17 @@ def report_of(
     )
 
 
-_AS_ANSWER: dict[Naming, Answer] = {"right": "yes", "right service": "yes", "wrong": "no", "not known": "not known"}
+_AS_ANSWER: dict[Naming, YesOrNo] = {"right": "yes", "right service": "yes", "wrong": "no", "not known": "not known"}
 
 
-def _together(stated: Outcome | None, found: Outcome | None) -> Outcome | None:
+def _together(stated: EpisodeOutcome | None, found: EpisodeOutcome | None) -> EpisodeOutcome | None:
     if stated is None or found is None or stated.fix is not None:
         return stated or found
     return stated.updated({"fix": found.fix, "fix_service": found.fix_service, "fixed_at": found.fixed_at})
 
 
-def _row(episode: Episode, known: Outcome | None) -> Row:
-    outcome, action = known or Outcome(source="changes"), episode.action
+def _row(episode: Episode, known: EpisodeOutcome | None) -> Row:
+    outcome, action = known or EpisodeOutcome(source="changes"), episode.action
     if action and outcome.rated and not names_action(outcome.rated, action):
         outcome = outcome.updated({"rating": None})  # it was given in another backtest, about another action
     agreed = _agreed(action, outcome) if action else None
@@ -145,7 +145,7 @@ def _row(episode: Episode, known: Outcome | None) -> Row:
     )
 
 
-def _named(episode: Episode, outcome: Outcome) -> Naming | None:
+def _named(episode: Episode, outcome: EpisodeOutcome) -> Naming | None:
     cause = episode.cause
     if cause is None:
         return None
@@ -156,7 +156,7 @@ def _named(episode: Episode, outcome: Outcome) -> Naming | None:
     return "right" if (cause.fault or "unknown") in outcome.cause_kinds else "right service"
 
 
-def _agreed(action: Action, outcome: Outcome) -> Answer:
+def _agreed(action: Action, outcome: EpisodeOutcome) -> YesOrNo:
     """Return whether people took the same action on the same service, or rated the action as right."""
     if outcome.rating is not None and outcome.rating != "harmless":
         return "yes" if outcome.rating == "right" else "no"
@@ -170,7 +170,7 @@ def _agreed(action: Action, outcome: Outcome) -> Answer:
     return "yes" if outcome.fix == action.name and _same(action.target, service) else "no"
 
 
-def _harm(action: Action, outcome: Outcome, agreed: bool) -> Answer:
+def _harm(action: Action, outcome: EpisodeOutcome, agreed: bool) -> YesOrNo:
     """Return whether the action would have been harmful.
 
     Unless a person has rated it, an action counts as harmful if it targets neither the service at fault nor the service
@@ -184,7 +184,9 @@ def _harm(action: Action, outcome: Outcome, agreed: bool) -> Answer:
     return "yes" if outcome.cause_service and not any(_same(action.target, each) for each in involved) else "not known"
 
 
-def _minutes_saved(episode: Episode, outcome: Outcome, agreed: Answer | None, harm: Answer | None) -> Range | None:
+def _minutes_saved(
+    episode: Episode, outcome: EpisodeOutcome, agreed: YesOrNo | None, harm: YesOrNo | None
+) -> Range | None:
     """Return how much sooner the fix would have begun. This is zero if people were faster or chose another fix."""
     if episode.action is None or harm == "yes" or agreed == "no":
         return Range(low=0, high=0)
@@ -202,7 +204,7 @@ def _fix_began(episode: Episode, action: Action) -> datetime | None:
     return episode.ended_at and episode.ended_at - timedelta(seconds=load_catalogue()[action.name].takes_seconds)
 
 
-def _tally(answers: Sequence[Answer]) -> Tally:
+def _tally(answers: Sequence[YesOrNo]) -> Tally:
     yes, no = answers.count("yes"), answers.count("no")
     low, high = wilson_interval(yes, yes + no) if yes + no else (0, 1)
     share = Range(low=round(low, 3), high=round(high, 3)) if yes + no else None

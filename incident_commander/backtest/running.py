@@ -23,7 +23,7 @@ from ..store import Database, migrate
 from .episodes import Episode, episodes_of
 from .folder import Backtest, Folder
 from .history import history_of
-from .outcomes import BEFORE_END, Outcome, from_changes
+from .outcomes import BEFORE_END, EpisodeOutcome, from_changes
 from .past import Past, PastClock, Patience, Stopped
 from .rerun import Rerun
 
@@ -50,7 +50,7 @@ class Subject:
 
     environment: Environment
     firings: Callable[[Window, Callable[[float], None]], Awaitable[Sequence[Alert]]]
-    truth: Callable[[Sequence[Episode]], Sequence[Outcome]] | None = None
+    truth: Callable[[Sequence[Episode]], Sequence[EpisodeOutcome]] | None = None
     names: Mapping[str, ServiceName] = field(default_factory=dict)
     memory: MemoryMode = "off"
     patience: Patience = field(default_factory=Patience)
@@ -118,7 +118,7 @@ async def _run(folder: Folder, subject: Subject, analysts: Workers, progress: Pr
 
 async def fixes_in(
     changes: ChangesPort, episodes: Sequence[Episode], progress: Callable[[float], None] = lambda _: None
-) -> list[Outcome]:
+) -> list[EpisodeOutcome]:
     """Infer the fix of each episode from the changes that were made shortly before the episode ended."""
     found = []
     for number, episode in enumerate(episodes):

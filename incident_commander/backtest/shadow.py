@@ -14,7 +14,7 @@ from ..paging.service import Notifications
 from ..store import Database
 from ..telemetry.recorded_changes import RecordedChanges
 from .episodes import Episode, episodes_of
-from .outcomes import Outcome
+from .outcomes import EpisodeOutcome
 from .report import Report, report_of
 from .running import fixes_in
 from .wording import period, report_lines
@@ -55,12 +55,12 @@ def last_week(now: datetime) -> Window:
     return Window(start=monday - WEEK, end=monday)
 
 
-def _stated(episodes: Sequence[Episode], changes: Sequence[TrustChange]) -> list[Outcome]:
+def _stated(episodes: Sequence[Episode], changes: Sequence[TrustChange]) -> list[EpisodeOutcome]:
     """Build outcomes from people's ratings of plans that were recorded but not run.
 
     Each rating applies to the incident's most recent episode that had proposed an action by the time of the rating.
     """
-    stated: dict[str, Outcome] = {}
+    stated: dict[str, EpisodeOutcome] = {}
     for change in changes:
         if change.incident is None or change.by == "verification":
             continue
@@ -68,7 +68,7 @@ def _stated(episodes: Sequence[Episode], changes: Sequence[TrustChange]) -> list
         if own and own[-1].action and own[-1].action.name == change.action:
             right, note = change.cause in ("agreed", "promoted"), f"{change.by}: {change.reason}"
             said = {"rating": "right"} if right else {"fix": "other"}
-            stated[own[-1].name] = Outcome(source="person", episode=own[-1].name, note=note).updated(said)
+            stated[own[-1].name] = EpisodeOutcome(source="person", episode=own[-1].name, note=note).updated(said)
     return list(stated.values())
 
 

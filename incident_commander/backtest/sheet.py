@@ -11,7 +11,7 @@ from ..domain.findings import FaultKind
 from ..domain.spreadsheet import MOST_BYTES, BadSheet, Column, Row, read_sheet, write_sheet
 from ..domain.texts.wording import action_text
 from .episodes import Episode
-from .outcomes import BEFORE_PAGE, NOBODY, Fix, Outcome, Rating, matched
+from .outcomes import BEFORE_PAGE, NOBODY, EpisodeOutcome, Fix, Rating, matched
 
 T = TypeVar("T")
 
@@ -34,7 +34,7 @@ _NOT_KNOWN = frozenset(("", "unknown", "notknown", "na", "null"))
 _NOTHING_WRONG = frozenset((NOBODY, "nobody", "nothing", "falsealarm"))
 
 
-def sheet_of(episodes: Sequence[Episode], stated: Sequence[Outcome]) -> bytes:
+def sheet_of(episodes: Sequence[Episode], stated: Sequence[EpisodeOutcome]) -> bytes:
     """Return the CSV sheet, including earlier entries. It omits the agents' diagnosis to avoid biasing the reader."""
     known, unmatched = matched(episodes, stated)
     rows = []
@@ -42,7 +42,7 @@ def sheet_of(episodes: Sequence[Episode], stated: Sequence[Outcome]) -> bytes:
         *((each, known.get(each.name)) for each in episodes),
         *((None, each) for each in unmatched),
     ):
-        said = outcome or Outcome(source="person")
+        said = outcome or EpisodeOutcome(source="person")
         action = action_text(episode.action) if episode and episode.action else ""
         rows.append(
             (
@@ -54,13 +54,13 @@ def sheet_of(episodes: Sequence[Episode], stated: Sequence[Outcome]) -> bytes:
     return write_sheet([column.name for column in _COLUMNS], rows)
 
 
-def outcomes_in(sheet: bytes) -> tuple[Outcome, ...]:
+def outcomes_in(sheet: bytes) -> tuple[EpisodeOutcome, ...]:
     """Return an outcome for each filled-in row of a sheet. Raises BadSheet with the line and the reason."""
     fixes: dict[str, Fix] = {
         _key(word): name for name, spec in load_catalogue().actions.items() for word in (name, spec.word)
     }
     fixes |= {"none": "none", "nothing": "none", "other": "other"}
-    found: list[Outcome] = []
+    found: list[EpisodeOutcome] = []
     lines: dict[str, int] = {}
     for row in read_sheet(sheet, _COLUMNS):
         outcome = _outcome(row, fixes)
@@ -88,7 +88,7 @@ def file_bytes(path: Path, most: int = MOST_BYTES) -> bytes:
     return raw
 
 
-def _outcome(row: Row, fixes: Mapping[str, Fix]) -> Outcome:
+def _outcome(row: Row, fixes: Mapping[str, Fix]) -> EpisodeOutcome:
     kinds: dict[str, FaultKind] = {_key(kind): kind for kind in get_args(FaultKind)}
     ratings: dict[str, Rating] = {rating: rating for rating in get_args(Rating)}
     written = re.split(r"[,;|]|\bor\b", row.text("cause_kind"), flags=re.IGNORECASE)
@@ -98,7 +98,7 @@ def _outcome(row: Row, fixes: Mapping[str, Fix]) -> Outcome:
         raise row.problem("cause_kind", "has no cause_service; write which service was at fault")
     if paged_at and fixed_at and fixed_at < paged_at - BEFORE_PAGE:
         raise row.problem("fixed_at", "is before the page; a time without a zone is read as UTC")
-    return Outcome(
+    return EpisodeOutcome(
         source="person",
         episode=row.text("incident").lower(),
         paged_at=paged_at,

@@ -9,7 +9,7 @@ from ..response.learning.labels import MOST_LABELS, checked_label, record_labels
 from ..store import Database
 from .episodes import Episode
 from .folder import Backtest, Folder
-from .outcomes import NOBODY, Outcome, matched
+from .outcomes import NOBODY, EpisodeOutcome, matched
 from .past import Stopped
 
 
@@ -46,7 +46,7 @@ def require_real(backtest: Backtest) -> None:
         raise Stopped(f"the backtest {backtest.id} covers practice incidents; weights learn only from real incidents")
 
 
-def _label(backtest: Backtest, episode: Episode, outcome: Outcome, by: str) -> CauseLabel:
+def _label(backtest: Backtest, episode: Episode, outcome: EpisodeOutcome, by: str) -> CauseLabel:
     return CauseLabel(
         incident=_prefix(backtest) + episode.name,
         title=episode.title,

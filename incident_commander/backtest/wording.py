@@ -3,7 +3,7 @@
 from ..domain.base import Value
 from ..domain.telemetry import Window
 from ..domain.texts import wording as text
-from .outcomes import NOBODY, Outcome
+from .outcomes import NOBODY, EpisodeOutcome
 from .report import Range, Report, Row, Tally
 
 NOT_KNOWN = "not known"
@@ -88,7 +88,7 @@ def row_text(row: Row) -> RowText:
     )
 
 
-def unmatched_text(outcome: Outcome) -> str:
+def unmatched_text(outcome: EpisodeOutcome) -> str:
     """Describe a manually entered outcome that matches no incident."""
     when = f"{outcome.paged_at:%Y-%m-%d %H:%M}" if outcome.paged_at else outcome.episode
     return f"No matching incident at {when}: {_happened(outcome)}."
@@ -134,7 +134,7 @@ def _judgement(row: Row) -> str:
     return {"yes": "agreed", "no": "differed"}.get(row.agreed or "", NOT_KNOWN)
 
 
-def _happened(outcome: Outcome | None) -> str:
+def _happened(outcome: EpisodeOutcome | None) -> str:
     if outcome is None:
         return "Not known"
     kinds = " or ".join(text.words(each) for each in outcome.cause_kinds if each != "unknown") or "fault"

@@ -15,7 +15,7 @@ from typing import TypeVar
 import numpy as np
 
 from ..analysis.anomalies.metric_kinds import words_in
-from ..analysis.root_cause.reading import Reading
+from ..analysis.root_cause.reading import IncidentReading
 from ..domain.base import ServiceName
 from ..domain.findings import Impact
 from ..domain.telemetry import Gap, MetricSeries, Observations, Signal, Topology
@@ -69,7 +69,7 @@ def without(question: Question, *signals: Signal) -> Question:
 
 def _services_renamed(question: Question) -> Question:
     seen = question.observations
-    names = sorted(Reading(seen, question.alerting).names, key=len, reverse=True)
+    names = sorted(IncidentReading(seen, question.alerting).names, key=len, reverse=True)
     pattern = re.compile(rf"(?<![\w-])(?:{'|'.join(map(re.escape, names))})(?![\w-])")
     text: Callable[[str], str] = partial(pattern.sub, lambda match: alias(match[0]))
     changes = (

@@ -40,10 +40,14 @@ async def invalidate(aws: Aws, distribution: str) -> None:
     named = {"DistributionId": distribution}
     # With its reference the call may be repeated, as `read` does.
     batch = {"Paths": {"Quantity": 1, "Items": ["/*"]}, "CallerReference": str(uuid4())}
-    answer = await aws.read(_Answer, "cloudfront", "CreateInvalidation", named | {"InvalidationBatch": batch})
+    answer = await aws.read(
+        _InvalidationResponse, "cloudfront", "CreateInvalidation", named | {"InvalidationBatch": batch}
+    )
     while answer.invalidation.status == "InProgress":
         await asyncio.sleep(POLL_SECONDS)
-        answer = await aws.read(_Answer, "cloudfront", "GetInvalidation", named | {"Id": answer.invalidation.id})
+        answer = await aws.read(
+            _InvalidationResponse, "cloudfront", "GetInvalidation", named | {"Id": answer.invalidation.id}
+        )
 
 
 def _with_policy(html: bytes, api_url: str) -> bytes:
@@ -61,5 +65,5 @@ class _Invalidation(Pascal):
     status: str
 
 
-class _Answer(Pascal):
+class _InvalidationResponse(Pascal):
     invalidation: _Invalidation

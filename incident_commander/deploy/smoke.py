@@ -22,7 +22,7 @@ PRACTICE_SECONDS = 300.0
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class SmokeTestResult:
     """The result of one smoke test."""
 
     name: str
@@ -30,7 +30,7 @@ class Outcome:
     detail: str
 
 
-def smoke_tests(pages_url: str, api_url: str, token: str) -> Iterator[Outcome]:
+def smoke_tests(pages_url: str, api_url: str, token: str) -> Iterator[SmokeTestResult]:
     """Run all smoke tests, continuing after a failure. The operator token is sent only to the backend."""
     headers = {"Authorization": f"Bearer {token}", NAME_HEADER: "deploy", "Origin": pages_url}
     with (
@@ -44,11 +44,11 @@ def smoke_tests(pages_url: str, api_url: str, token: str) -> Iterator[Outcome]:
             ("practice incident", _practice, api),
         ):
             try:
-                yield Outcome(name, True, test(client))
+                yield SmokeTestResult(name, True, test(client))
             except DeployFailed as error:
-                yield Outcome(name, False, str(error))
+                yield SmokeTestResult(name, False, str(error))
             except (httpx.HTTPError, httpcore.NetworkError, httpcore.TimeoutException, ValueError, KeyError) as error:
-                yield Outcome(name, False, f"{client.base_url} did not return a valid response: {error!r}")
+                yield SmokeTestResult(name, False, f"{client.base_url} did not return a valid response: {error!r}")
 
 
 def _health(api: httpx.Client) -> str:

@@ -62,7 +62,7 @@ class Login(Entry):
         return self
 
 
-class _Answer(Entry):
+class _ExecCredential(Entry):
     status: Login
 
 
@@ -103,7 +103,7 @@ def log_in(plugin: Plugin, cluster: JsonObject, folder: Path, seconds: float) ->
     if done.returncode:
         raise KubeError(f"{name} failed with exit status {done.returncode}{_said(done.stderr)}", by_hand)
     try:
-        return _Answer.model_validate_json(done.stdout).status
+        return _ExecCredential.model_validate_json(done.stdout).status
     except ValidationError:
         reason = f"{name} did not print an ExecCredential with a token, or with a certificate and its key"
         raise KubeError(reason + _said(done.stderr), by_hand) from None

@@ -114,7 +114,7 @@ class Hindsight:
         predictions: Sequence[Prediction],
         figures: Assumptions,
         escalation: Escalation | None = None,
-    ) -> sandbox.Outcome:
+    ) -> sandbox.RunOutcome:
         """See sandbox.outcome_of."""
         outcome = partial(sandbox.outcome_of, company=self._company)
         return (await self._workers.run(outcome, scenario, seed, received, predictions, figures, escalation)).value

@@ -8,7 +8,7 @@ from typing import Annotated, Any, TypeVar
 
 from pydantic import BaseModel, BeforeValidator, JsonValue, TypeAdapter, ValidationError
 
-from ..aws import Answer, Aws, AwsError, Camel, Denied, Rejected
+from ..aws import Aws, AwsError, AwsResponse, Camel, Denied, Rejected
 from ..domain.base import JsonObject
 from ..domain.usage import AiService, Cost
 from .answer_cache import AnswerCache
@@ -250,7 +250,7 @@ class Tokens(Camel):
     cache_write_input_tokens: Counted = 0
 
 
-class _Response(Answer):
+class _Response(AwsResponse):
     output: _Output
     stop_reason: str
     usage: Tokens

@@ -9,7 +9,7 @@ from typing import Literal
 import numpy as np
 from pydantic import BaseModel, Field, ValidationError
 
-from ..aws import Answer, Aws
+from ..aws import Aws, AwsResponse
 from ..domain.base import utc_now
 from ..domain.reasoning import Answered, Asked
 from ..domain.texts.messages import first_mistake
@@ -104,7 +104,7 @@ class Embedding:
         return Vectors(f"{TITAN}/{self._dimensions}", np.array(rows, dtype=np.float64))
 
 
-class _Embedded(Answer):
+class _Embedded(AwsResponse):
     body: bytes
 
 

@@ -7,7 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..aws import Answer, Aws, Camel
+from ..aws import Aws, AwsResponse, Camel
 from ..domain.reasoning import Answered, Asked, Guarded
 from ..domain.usage import Cost
 from .answer_cache import AnswerCache
@@ -184,7 +184,7 @@ class _Output(Camel):
     text: str = ""
 
 
-class _Applied(Answer):
+class _Applied(AwsResponse):
     usage: dict[str, Counted]
     action: Literal["NONE", "GUARDRAIL_INTERVENED"]
     outputs: tuple[_Output, ...] = ()

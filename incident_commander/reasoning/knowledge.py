@@ -5,7 +5,7 @@ from typing import TypeVar
 
 from pydantic import Field, JsonValue
 
-from ..aws import Answer, Aws, Camel
+from ..aws import Aws, AwsResponse, Camel
 from ..domain.base import UtcDatetime
 from ..domain.reasoning import Answered, Asked, Knowledge, Passage
 from .library import Documents, best
@@ -116,7 +116,7 @@ class _Result(Camel):
     score: float | None = Field(default=None, allow_inf_nan=False)
 
 
-class _Retrieved(Answer):
+class _Retrieved(AwsResponse):
     retrieval_results: tuple[_Result, ...]
 
 
@@ -127,7 +127,7 @@ class _Source(Camel):
     updated_at: UtcDatetime | None = None
 
 
-class _Chat(Answer):
+class _Chat(AwsResponse):
     system_message: str = ""
     source_attributions: tuple[_Source, ...] = ()
     auth_challenge_request: dict[str, JsonValue] | None = None

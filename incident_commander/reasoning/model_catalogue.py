@@ -6,7 +6,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from ..aws import Answer, Aws, AwsError, Camel, Denied
+from ..aws import Aws, AwsError, AwsResponse, Camel, Denied
 from ..domain.base import Value
 from ..domain.texts.wording import counted
 from .models import Model
@@ -133,7 +133,7 @@ class _Listed(Camel):
     model_lifecycle: _Life = _Life()
 
 
-class _Models(Answer):
+class _Models(AwsResponse):
     model_summaries: tuple[_Listed, ...] = ()
 
 
@@ -141,5 +141,5 @@ class _Profile(Camel):
     inference_profile_id: str = Field(min_length=1)
 
 
-class _Profiles(Answer):
+class _Profiles(AwsResponse):
     inference_profile_summaries: tuple[_Profile, ...] = ()

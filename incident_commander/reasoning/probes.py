@@ -8,7 +8,7 @@ from functools import partial
 
 from pydantic import Field
 
-from ..aws import Answer, Aws, Camel
+from ..aws import Aws, AwsResponse, Camel
 from ..domain.usage import UNPRICED, Cost
 from .converse import Tokens
 from .costs.prices import Prices
@@ -104,7 +104,7 @@ class Probes:
             "retrievalQuery": {"text": QUESTION},
             "retrievalConfiguration": {"vectorSearchConfiguration": {"numberOfResults": 1}},
         }
-        await self.aws.read(Answer, "bedrock-agent-runtime", "Retrieve", request)
+        await self.aws.read(AwsResponse, "bedrock-agent-runtime", "Retrieve", request)
         return UNPRICED
 
     async def _guard(self) -> Cost:
@@ -116,7 +116,7 @@ class Probes:
 
     async def _chat(self) -> Cost:
         request = {"applicationId": self._set("q_business_app_id"), "userMessage": QUESTION}
-        await self.aws.read(Answer, "qbusiness", "ChatSync", {**request, "chatMode": "RETRIEVAL_MODE"})
+        await self.aws.read(AwsResponse, "qbusiness", "ChatSync", {**request, "chatMode": "RETRIEVAL_MODE"})
         return UNPRICED
 
     async def _recall(self) -> Cost:
@@ -126,7 +126,7 @@ class Probes:
             "searchCriteria": {"searchQuery": QUESTION, "topK": 1},
             "maxResults": 1,
         }
-        await self.aws.read(Answer, "bedrock-agentcore", "RetrieveMemoryRecords", request)
+        await self.aws.read(AwsResponse, "bedrock-agentcore", "RetrieveMemoryRecords", request)
         return self.prices.of_units("agent_memory", {"retrieve": 1})
 
     async def _summaries(self) -> Cost:
@@ -137,15 +137,15 @@ class Probes:
             "memoryType": "SESSION_SUMMARY",
             "maxItems": 1,
         }
-        await self.aws.read(Answer, "bedrock-agent-runtime", "GetAgentMemory", request)
+        await self.aws.read(AwsResponse, "bedrock-agent-runtime", "GetAgentMemory", request)
         return UNPRICED
 
 
-class _Said(Answer):
+class _Said(AwsResponse):
     usage: Tokens
 
 
-class _Embedded(Answer):
+class _Embedded(AwsResponse):
     body: bytes
 
 
@@ -153,5 +153,5 @@ class _Counted(Camel):
     tokens: int = Field(alias="inputTextTokenCount", ge=0)
 
 
-class _Guarded(Answer):
+class _Guarded(AwsResponse):
     usage: dict[str, int]

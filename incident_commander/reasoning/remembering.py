@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from pydantic import Field, JsonValue
 
-from ..aws import Answer, Aws, Camel
+from ..aws import Aws, AwsResponse, Camel
 from ..domain.base import ServiceName
 from ..domain.reasoning import Answered, Asked, MemoryStored, Outcome, Passage
 from ..domain.usage import UNPRICED
@@ -264,7 +264,7 @@ class _Event(Camel):
     session_id: str
 
 
-class _Created(Answer):
+class _Created(AwsResponse):
     event: _Event
 
 
@@ -278,7 +278,7 @@ class _Record(Camel):
     score: float | None = Field(default=None, allow_inf_nan=False)
 
 
-class _Records(Answer):
+class _Records(AwsResponse):
     memory_record_summaries: tuple[_Record, ...]
 
 
@@ -298,7 +298,7 @@ class _AgentEvent(Camel):
     trace: _TracePart | None = None
 
 
-class _Invoked(Answer):
+class _Invoked(AwsResponse):
     completion: tuple[_AgentEvent, ...]
 
 
@@ -311,7 +311,7 @@ class _AgentMemory(Camel):
     session_summary: _Summary | None = None
 
 
-class _Memories(Answer):
+class _Memories(AwsResponse):
     memory_contents: tuple[_AgentMemory, ...] = ()
 
 

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import Literal
 
 from ..analysis.cluster import defects_in
-from ..analysis.root_cause.reading import Reading
+from ..analysis.root_cause.reading import IncidentReading
 from ..domain.alert import Alert
 from ..domain.base import IncidentId
 from ..domain.findings import Defect
@@ -95,7 +95,7 @@ def _defect_then(record: IncidentRecord, at: datetime) -> Defect | None:
 
 def _is_fixed(defect: Defect | None, observations: Observations) -> bool:
     """Return whether a defect in an AWS account has disappeared from its current state."""
-    found = (each.defect for each in Reading(observations).defects) if defect and defect.account else None
+    found = (each.defect for each in IncidentReading(observations).defects) if defect and defect.account else None
     return found is not None and all(
         defect and (each.object, each.check) != (defect.object, defect.check) for each in found
     )

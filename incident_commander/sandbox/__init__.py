@@ -2,7 +2,7 @@
 
 from .assumptions import Assumptions, assume, load_assumptions
 from .company import POLICY_FILE, TRUST_FILE, PracticeCompany
-from .hindsight import Hindsight, Outcome, courses, hindsight_of, outcome_of
+from .hindsight import Hindsight, RunOutcome, courses, hindsight_of, outcome_of
 from .remedies import Received
 from .scenarios import Scenario, load_scenarios
 
@@ -11,9 +11,9 @@ __all__ = [
     "TRUST_FILE",
     "Assumptions",
     "Hindsight",
-    "Outcome",
     "PracticeCompany",
     "Received",
+    "RunOutcome",
     "Scenario",
     "assume",
     "courses",

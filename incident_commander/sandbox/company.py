@@ -23,7 +23,7 @@ from .archive import Archive
 from .assumptions import Assumptions, load_assumptions
 from .clock import Dial, give_way
 from .courses import Escalation
-from .hindsight import Hindsight, Outcome, courses, hindsight_of, outcome_of
+from .hindsight import Hindsight, RunOutcome, courses, hindsight_of, outcome_of
 from .ports import environment_of
 from .remedies import Received
 from .runs import Runs
@@ -64,7 +64,7 @@ class Compute(Protocol):
         predictions: Sequence[Prediction],
         figures: Assumptions,
         escalation: Escalation | None = None,
-    ) -> Outcome:
+    ) -> RunOutcome:
         """Return the result of `outcome_of`."""
         ...
 
@@ -84,7 +84,7 @@ class _Here:
         predictions: Sequence[Prediction],
         figures: Assumptions,
         escalation: Escalation | None = None,
-    ) -> Outcome:
+    ) -> RunOutcome:
         return await asyncio.to_thread(
             outcome_of, scenario, seed, received, predictions, figures, escalation, self.company
         )
@@ -134,7 +134,7 @@ class PracticeCompany:
         self._building = asyncio.Lock()
         self._leads = True
         self._hindsight: dict[tuple[str, int], asyncio.Future[Hindsight]] = {}
-        self._outcomes: dict[tuple[RunId, int, Escalation | None, tuple[Digest, ...]], Outcome] = {}
+        self._outcomes: dict[tuple[RunId, int, Escalation | None, tuple[Digest, ...]], RunOutcome] = {}
 
     def scenarios(self) -> tuple[Scenario, ...]:
         """Return all scenarios."""
@@ -291,7 +291,7 @@ class PracticeCompany:
 
     async def outcome(
         self, run: RunId, predictions: tuple[Prediction, ...], incident: Incident | None = None
-    ) -> Outcome:
+    ) -> RunOutcome:
         """Return what the run's incident cost, and which predictions would have come true if nobody had acted.
 
         If `incident` was escalated to a person, the simulated engineer takes over at the time of the escalation.

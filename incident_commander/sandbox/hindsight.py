@@ -29,7 +29,7 @@ class Hindsight(Value):
     nobody: Course
 
 
-class Outcome(Value):
+class RunOutcome(Value):
     """The result of a run.
 
     Attributes:
@@ -78,7 +78,7 @@ def outcome_of(
     figures: Assumptions | None = None,
     escalation: Escalation | None = None,
     company: Company | None = None,
-) -> Outcome:
+) -> RunOutcome:
     """Compute a run's cost given the actions it received, and score predictions against a run without actions.
 
     Raises:
@@ -86,10 +86,10 @@ def outcome_of(
     """
     ours = finish(fared(scenario, seed, received, predictions, figures, escalation, company))
     crossed = finish(untouched_crosses(scenario, seed, predictions, company)) if predictions else ()
-    return Outcome(cost_usd=ours.cost_usd, course=ours.course, untouched=crossed, happened=ours.happened)
+    return RunOutcome(cost_usd=ours.cost_usd, course=ours.course, untouched=crossed, happened=ours.happened)
 
 
-def courses(known: Hindsight, outcome: Outcome) -> Courses:
+def courses(known: Hindsight, outcome: RunOutcome) -> Courses:
     """Return a run's customer impact over time in three cases: agents, simulated engineer, and no response.
 
     The cost of each case is computed by multiplying each impact series by its price and adding up the results.

@@ -19,7 +19,7 @@ class TooLarge(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class HttpResponse:
     """A complete HTTP response with a decompressed body."""
 
     status: int
@@ -27,7 +27,7 @@ class Answer:
     body: bytes
 
 
-async def answer_to(http: httpx.AsyncClient, query: httpx.Request, most_bytes: int) -> Answer:
+async def answer_to(http: httpx.AsyncClient, query: httpx.Request, most_bytes: int) -> HttpResponse:
     """Send a read-only request and return the response.
 
     The request is retried if its connection is dropped, because a dropped connection does not mean that the server is
@@ -47,7 +47,7 @@ async def answer_to(http: httpx.AsyncClient, query: httpx.Request, most_bytes: i
                 raise TooLarge(f"larger than {most_bytes // 2**20} MiB")
     finally:
         await response.aclose()
-    return Answer(response.status_code, response.headers, bytes(body))
+    return HttpResponse(response.status_code, response.headers, bytes(body))
 
 
 def is_late(error: Exception) -> bool:

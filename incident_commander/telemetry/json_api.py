@@ -17,7 +17,7 @@ from pydantic import BaseModel, JsonValue, ValidationError
 
 from ..domain.breaker import Breaker, BreakerOpen
 from ..domain.texts.messages import first_mistake
-from .http_answers import Answer, TooLarge, answer_to, asked_pause, no_answer
+from .http_answers import HttpResponse, TooLarge, answer_to, asked_pause, no_answer
 from .source import SourceMisconfigured
 
 A = TypeVar("A", bound=BaseModel)
@@ -140,7 +140,7 @@ class JsonApi(ABC):
     def _answered(self, status: int, said: str) -> str:
         return f"{self.name} answered with status {status}" + (f": {said[:300]}" if said else "")
 
-    async def _repeat_while_busy(self, request: httpx.Request) -> Answer:
+    async def _repeat_while_busy(self, request: httpx.Request) -> HttpResponse:
         deadline = time.monotonic() + self._seconds
         for _ in range(TRIES - 1):
             answer = await self._send(request)
@@ -151,7 +151,7 @@ class JsonApi(ABC):
             await asyncio.sleep(pause)
         return await self._send(request)
 
-    async def _send(self, request: httpx.Request) -> Answer:
+    async def _send(self, request: httpx.Request) -> HttpResponse:
         begun_at = time.monotonic()
         try:
             self._breaker.enter()
@@ -181,7 +181,7 @@ class RateLimitedApi(JsonApi):
     longest_pause_seconds = 8.0
     _allowed_at = 0.0
 
-    async def _repeat_while_busy(self, request: httpx.Request) -> Answer:
+    async def _repeat_while_busy(self, request: httpx.Request) -> HttpResponse:
         for attempt in range(TRIES):
             pause = self._allowed_at - time.monotonic()
             if pause > self.longest_pause_seconds:

@@ -245,7 +245,7 @@ def test_a_rollback_is_opposed_if_it_would_undo_a_later_deployment(incident):
 def test_a_restart_is_opposed_while_a_dependency_has_another_defect(incident):
     case, plans = incident(defect("web", Cure(action="restart", resource=WEB)), "web", errors("web"))
     other = SimpleNamespace(defect=defect("db", affected=("web",)), finding=SimpleNamespace(certainty=1.0))
-    cures.Reading(case.observations).defects.append(other)
+    cures.IncidentReading(case.observations).defects.append(other)
     assert "because of another defect: db is broken" in panel.vote("prediction", case, plans).judgement.reason
 
 

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from incident_commander.backtest.exports import read_export
 from incident_commander.backtest.history import history_of
-from incident_commander.backtest.outcomes import Outcome
+from incident_commander.backtest.outcomes import EpisodeOutcome
 from incident_commander.backtest.sheet import outcomes_in, sheet_of
 from incident_commander.domain.spreadsheet import BadSheet
 
@@ -40,7 +40,7 @@ def test_the_sheet_keeps_what_was_filled_in_and_no_title_becomes_a_formula() -> 
 
 
 def test_a_rating_of_another_action_is_not_carried_into_the_sheet() -> None:
-    other = Outcome(source="person", episode="inc-1-1", rating="right", rated="Restart cart")
+    other = EpisodeOutcome(source="person", episode="inc-1-1", rating="right", rated="Restart cart")
     assert outcomes_in(sheet_of([episode()], [other])) == ()
 
 

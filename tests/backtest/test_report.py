@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.backtest.outcomes import Outcome, from_changes
+from incident_commander.backtest.outcomes import EpisodeOutcome, from_changes
 from incident_commander.backtest.report import Range, Report, report_of
 from incident_commander.backtest.wording import headlines, report_lines
 from incident_commander.domain.telemetry import Change
@@ -14,7 +14,7 @@ from .pasts import DAY, at, episode
 
 def told(**fields: object) -> Report:
     return report_of(
-        DAY, [episode()], [], [Outcome.model_validate({"source": "person", "episode": "inc-1-1"} | fields)]
+        DAY, [episode()], [], [EpisodeOutcome.model_validate({"source": "person", "episode": "inc-1-1"} | fields)]
     )
 
 
@@ -63,7 +63,7 @@ def test_minutes_saved_end_when_people_began_their_fix(fixed_at: object, low: fl
 def test_the_saving_is_within_its_interval_and_below_the_length_of_the_incidents(cases) -> None:
     episodes = [episode(number) for number in range(len(cases))]
     stated = [
-        Outcome(source="person", episode=each.name, fixed_at=at(60 * number + minutes), rating=rating)
+        EpisodeOutcome(source="person", episode=each.name, fixed_at=at(60 * number + minutes), rating=rating)
         for number, (each, (minutes, rating)) in enumerate(zip(episodes, cases, strict=True))
     ]
     saved = report_of(DAY, episodes, [], stated).saved
@@ -73,7 +73,8 @@ def test_the_saving_is_within_its_interval_and_below_the_length_of_the_incidents
 
 def test_a_list_of_faults_finds_its_incidents_by_time_and_a_missed_fault_is_said() -> None:
     stated = [
-        Outcome(source="person", paged_at=at(minutes), cause_service=name) for minutes, name in ((117, "b"), (400, "c"))
+        EpisodeOutcome(source="person", paged_at=at(minutes), cause_service=name)
+        for minutes, name in ((117, "b"), (400, "c"))
     ]
     report = report_of(DAY, [episode(1), episode(2)], [], stated)
     assert [row.outcome and row.outcome.cause_service for row in report.rows] == [None, "b"]
@@ -104,7 +105,9 @@ def test_a_deployment_to_staging_is_not_the_fix() -> None:
 
 
 def test_a_fault_without_an_alert_does_not_take_the_incident_of_the_next() -> None:
-    stated = [Outcome(source="person", paged_at=at(m), cause_service=name) for m, name in ((50, "quiet"), (58, "loud"))]
+    stated = [
+        EpisodeOutcome(source="person", paged_at=at(m), cause_service=name) for m, name in ((50, "quiet"), (58, "loud"))
+    ]
     report = report_of(DAY, [episode(1)], [], stated)
     assert (report.rows[0].outcome, report.unmatched) == (stated[1], (stated[0],))
 

@@ -10,7 +10,7 @@ import pytest
 from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.backtest.confirming import Confirmation, NotConfirmed, confirm
 from incident_commander.backtest.folder import Backtest, Request
-from incident_commander.backtest.outcomes import Outcome
+from incident_commander.backtest.outcomes import EpisodeOutcome
 from incident_commander.backtest.report import report_of
 from incident_commander.backtest.shadow import send_weekly, shadow_report
 from incident_commander.domain.plan import Action
@@ -40,7 +40,7 @@ async def database(tmp_path: Path) -> AsyncIterator[Database]:
 async def confirmed(database: Database, ratings, id="one", practice=0, seen="", **fields: object) -> Confirmation:
     episodes = [episode(number, **fields).updated({"number": number}) for number in range(len(ratings))]
     stated = [
-        Outcome(source="person", episode=each.name, rating=rating, fixed_at=at(60 * number + 10))
+        EpisodeOutcome(source="person", episode=each.name, rating=rating, fixed_at=at(60 * number + 10))
         for number, (each, rating) in enumerate(zip(episodes, ratings, strict=True))
     ]
     report = report_of(DAY, episodes, [], stated)

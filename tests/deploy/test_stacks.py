@@ -21,7 +21,7 @@ from incident_commander.aws import Aws
 from incident_commander.cli import command_line
 from incident_commander.deploy import DeployFailed, cloudformation, frontend, steps
 from incident_commander.deploy.regions import REGIONS
-from incident_commander.deploy.smoke import Outcome, smoke_tests
+from incident_commander.deploy.smoke import SmokeTestResult, smoke_tests
 from incident_commander.deploy.stages import SET_BY_STACK, load_stage
 from incident_commander.deploy.synthesis import Blueprint, synthesise
 from incident_commander.domain.settings import Settings
@@ -246,7 +246,7 @@ def again(stages, templates, monkeypatch):
     """Deploys the templates with one page. tests/e2e/hosting/test_aws_stack.py has real pages and smoke tests."""
     monkeypatch.setattr("incident_commander.cli.deploy.synthesise", lambda *_: supported(templates))
     monkeypatch.setattr(frontend, "export", lambda *_: {"index.html": b"page"})
-    monkeypatch.setattr(steps, "smoke_tests", lambda *_: [Outcome("health", True, "ready")])
+    monkeypatch.setattr(steps, "smoke_tests", lambda *_: [SmokeTestResult("health", True, "ready")])
     return lambda *options: deploy(stages, *options)
 
 

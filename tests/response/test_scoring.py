@@ -10,7 +10,7 @@ from incident_commander.domain.findings import Prediction
 from incident_commander.domain.practice import Answer, Baseline, Course
 from incident_commander.domain.provenance import Provenance
 from incident_commander.practice.scoring import compare_run
-from incident_commander.sandbox import POLICY_FILE, Assumptions, Hindsight, Outcome, PracticeCompany, Received
+from incident_commander.sandbox import POLICY_FILE, Assumptions, Hindsight, PracticeCompany, Received, RunOutcome
 from incident_commander.sandbox.courses import Escalation
 from tests.sandbox.worlds import office
 from tests.store.databases import NOON, incident
@@ -42,9 +42,9 @@ class Nothing:
         predictions: Sequence[Prediction],
         figures: Assumptions,
         escalation: Escalation | None = None,
-    ) -> Outcome:
+    ) -> RunOutcome:
         """See Compute."""
-        return Outcome(cost_usd=1, course=quiet("ours"), untouched=(), happened=())
+        return RunOutcome(cost_usd=1, course=quiet("ours"), untouched=(), happened=())
 
 
 async def test_where_there_was_no_fault_no_time_to_detect_it_is_told(tmp_path: Path) -> None:

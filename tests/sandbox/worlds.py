@@ -14,9 +14,9 @@ from incident_commander.sandbox import (
     POLICY_FILE,
     Assumptions,
     Hindsight,
-    Outcome,
     PracticeCompany,
     Received,
+    RunOutcome,
     outcome_of,
 )
 from incident_commander.sandbox.courses import Escalation
@@ -52,7 +52,7 @@ class Later:
         predictions: Sequence[Prediction],
         figures: Assumptions,
         escalation: Escalation | None = None,
-    ) -> Outcome:
+    ) -> RunOutcome:
         return outcome_of(scenario, seed, received, predictions, figures, escalation)
 
 

@@ -88,7 +88,7 @@ def _mac(secret: SecretStr, method: str, key: str, body: bytes, at: int) -> str:
     return hmac.new(secret.get_secret_value().encode(), text, hashlib.sha256).hexdigest()
 
 
-class _Answer(BaseModel):
+class _WebhookStatus(BaseModel):
     status: Literal["unknown", "running", "succeeded", "failed"]
     detail: str = Field(default="", max_length=10_000)
 
@@ -135,7 +135,7 @@ class RunWebhook:
 
     def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress:
         """Convert the webhook's status to a `Progress` value."""
-        answer = _Answer.model_validate(now)
+        answer = _WebhookStatus.model_validate(now)
         seen = f"the webhook says {answer.status}: {_shown(answer.detail)}"
         match answer.status:
             case "unknown":
@@ -153,7 +153,7 @@ class RunWebhook:
         await self._ask("POST", token, canonical_json(body))
         return token
 
-    async def _ask(self, method: str, key: str, body: bytes) -> _Answer:
+    async def _ask(self, method: str, key: str, body: bytes) -> _WebhookStatus:
         call = f"webhook:{method}"
         where = f"{method} {self._resource.url}"
         headers = {KEY_HEADER: key, SIGNATURE_HEADER: sign(self._secret, method, key, body, int(time.time()))}
@@ -177,7 +177,7 @@ class RunWebhook:
         if not response.is_success:
             raise _refused(call, where, response.status_code, said)
         try:
-            return _Answer.model_validate_json(said)
+            return _WebhookStatus.model_validate_json(said)
         except ValidationError as error:
             wrong = error.errors()[0]["msg"]
             raise BadAnswer(call, "", f"{where} answered {_shown(said.decode(errors='replace'))}: {wrong}") from error

@@ -70,7 +70,7 @@ def compared_patterns(
     records: tuple[LogRecord, ...], start: datetime, split: datetime, end: datetime
 ) -> tuple[Pattern, ...]:
     """Return every template seen in [split, end), compared with [start, split), largest increase first."""
-    return _compared(_Reading(records), start, split, end)
+    return _compared(_RecordsKey(records), start, split, end)
 
 
 def rising_patterns(
@@ -105,34 +105,34 @@ def rising_patterns(
 
 def templates_of(records: tuple[LogRecord, ...]) -> tuple[Template, ...]:
     """Return the template of each record. The result is cached for the same tuple object."""
-    return _mined(_Reading(records))
+    return _mined(_RecordsKey(records))
 
 
 def _others_named(pattern: Pattern, services: set[ServiceName]) -> tuple[ServiceName, ...]:
     return tuple(name for name in mentioned(pattern.example, services) if name != pattern.service)
 
 
-class _Reading:
+class _RecordsKey:
     """A wrapper that hashes a tuple of log records by identity, for use as a cache key."""
 
     def __init__(self, records: tuple[LogRecord, ...]) -> None:
         self.records = records
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, _Reading) and other.records is self.records
+        return isinstance(other, _RecordsKey) and other.records is self.records
 
     def __hash__(self) -> int:
         return id(self.records)
 
 
 @lru_cache(maxsize=2)
-def _mined(reading: _Reading) -> tuple[Template, ...]:
+def _mined(reading: _RecordsKey) -> tuple[Template, ...]:
     services = frozenset[str](record.service for record in reading.records)
     return mine_templates((record.message for record in reading.records), constants=services)
 
 
 @lru_cache(maxsize=4)
-def _compared(reading: _Reading, start: datetime, split: datetime, end: datetime) -> tuple[Pattern, ...]:
+def _compared(reading: _RecordsKey, start: datetime, split: datetime, end: datetime) -> tuple[Pattern, ...]:
     before_seconds = max((split - start).total_seconds(), 1.0)
     after_seconds = max((end - split).total_seconds(), 1.0)
     before: dict[tuple[ServiceName, Template], int] = {}

@@ -17,7 +17,7 @@ from ..facts import form_of
 from ..weights import says
 from ..words import amount, sentence
 from .alerts import ReadAlert
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import lead_rule, shared_lead_rule
 from .resources import FAULT_OF_RESOURCE, fault_of, jumped, nearly_used_up
 from .stopped_services import starts_again
@@ -33,7 +33,7 @@ _GREW = 3.0
 
 
 @shared_lead_rule
-def alert_on_resource(reading: Reading) -> Iterator[Lead | Passing]:
+def alert_on_resource(reading: IncidentReading) -> Iterator[Lead | Passing]:
     """Suggest the alerting resource, such as a disk, a certificate or a lock, as the cause.
 
     For an alert about a queue, the queue's consumers are suggested.
@@ -57,13 +57,13 @@ def alert_on_resource(reading: Reading) -> Iterator[Lead | Passing]:
             yield Lead(subject, each.fault, onset, (clue,), strength)
 
 
-def _on_machine(alert: ReadAlert, reading: Reading) -> ServiceName | None:
+def _on_machine(alert: ReadAlert, reading: IncidentReading) -> ServiceName | None:
     """Return the component in which a machine's series show the fault that the machine's alert reports."""
     machine = reading.components.machine_at(alert.alert.labels)
     return next((f.about for f in reading.facts if f.source == machine and alert.fault in form_of(f.form).kinds), None)
 
 
-def _is_borne_out(alert: ReadAlert, service: ServiceName, reading: Reading) -> bool:
+def _is_borne_out(alert: ReadAlert, service: ServiceName, reading: IncidentReading) -> bool:
     """Return whether the metrics are consistent with an alert.
 
     They are inconsistent if the resource is back to normal, or if its metric jumped suddenly while no service has
@@ -80,7 +80,7 @@ def _is_borne_out(alert: ReadAlert, service: ServiceName, reading: Reading) -> b
 
 
 @shared_lead_rule
-def growing_queue(reading: Reading) -> Iterator[Lead]:
+def growing_queue(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest the consumers of a growing queue as the cause."""
     for d in {d.series.service: d for d in reversed(reading.bad) if d.meaning.resource == "queue"}.values():
         for consumer in reading.consumers(d.series.service):
@@ -92,7 +92,7 @@ def growing_queue(reading: Reading) -> Iterator[Lead]:
 
 
 @lead_rule
-def always_full(reading: Reading) -> Iterator[Lead]:
+def always_full(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest an alerting service's resource as the cause if it is nearly exhausted throughout the window.
 
     Memory is excluded, because caches and heaps fill it by design.
@@ -107,7 +107,7 @@ def always_full(reading: Reading) -> Iterator[Lead]:
 
 
 @shared_lead_rule
-def held_connections(reading: Reading) -> Iterator[Lead]:
+def held_connections(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a database's most affected caller as the cause, if the database has connections idle in a transaction."""
     rose = (
         s

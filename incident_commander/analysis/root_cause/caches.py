@@ -10,13 +10,13 @@ from ..anomalies.deviations import Deviation
 from ..call_graph import CallGraph
 from ..clues import DECISIVE, STRONG, Clue, Lead
 from ..words import sentence
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import shared_lead_rule
 from .resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
 
 
 @shared_lead_rule
-def cache_misses(reading: Reading) -> Iterator[Lead]:
+def cache_misses(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a cache whose hit ratio fell and has stayed low. After an ordinary restart, the ratio would recover."""
     for fell in (d for d in reading.harmful if d.meaning.kind == "cache" and _misses_multiplied(d)):
         if any((each.about, each.form) == (fell.series.service, "failing") for each in reading.facts):

@@ -11,7 +11,7 @@ from ..anomalies.deviations import Deviation
 from ..anomalies.metric_kinds import meaning_of
 from ..call_graph import CallGraph
 from .leads import Leads
-from .reading import Reading
+from .reading import IncidentReading
 from .resources import GROWN, SIMULTANEOUS_SECONDS, WAITING, fault_shown, is_symptom, own_strength, traffic_factor
 
 LOADS: frozenset[FaultKind] = frozenset(("overload", "attack_traffic"))
@@ -55,7 +55,7 @@ class Candidate:
     is_older: bool = False
 
 
-def seen_candidates(reading: Reading, leads: Leads) -> tuple[Candidate, ...]:
+def seen_candidates(reading: IncidentReading, leads: Leads) -> tuple[Candidate, ...]:
     """Return a candidate for each fault that a service's resources or a lead suggest.
 
     A service with unexplained symptoms gets the fault `unknown`.
@@ -96,7 +96,7 @@ def seen_candidates(reading: Reading, leads: Leads) -> tuple[Candidate, ...]:
     return tuple(found[key] for key in sorted(found))
 
 
-def _outside(reading: Reading) -> set[ServiceName]:
+def _outside(reading: IncidentReading) -> set[ServiceName]:
     """Return the services that appear to be external.
 
     Such a service is called by others, but has no outgoing calls, logs, deployments or resource metrics. The result is
@@ -111,7 +111,7 @@ def _outside(reading: Reading) -> set[ServiceName]:
     return graph.callers.keys() - graph.callees.keys() - inside - logging
 
 
-def _logging(reading: Reading) -> set[ServiceName]:
+def _logging(reading: IncidentReading) -> set[ServiceName]:
     """Return the services whose logs are collected. A service with only one new informational line is excluded."""
     logs = reading.observations.logs
     counts = Counter(record.service for record in logs)
@@ -129,7 +129,10 @@ def further_candidates(onsets: Mapping[ServiceName, float], known: Sequence[Cand
 
 
 def explained_by(
-    candidate: Candidate, candidates: Sequence[Candidate], reading: Reading, sources: Mapping[ServiceName, ServiceName]
+    candidate: Candidate,
+    candidates: Sequence[Candidate],
+    reading: IncidentReading,
+    sources: Mapping[ServiceName, ServiceName],
 ) -> tuple[float, ServiceName | None]:
     """Return how much of the candidate's problem a dependency explains, in [0, 1], and the name of that dependency."""
     best: tuple[float, ServiceName | None] = (0.0, None)

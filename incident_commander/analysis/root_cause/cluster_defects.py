@@ -14,7 +14,7 @@ from ..clues import Clue, Lead
 from ..cluster.checks import CHECKS
 from ..cluster.defects import Cause
 from ..cluster.finding import LATENT, PROBABLE, PROVEN
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import FOR_ALL_AGENTS, LEAD_RULES, LeadRule
 
 _EARLIER, _OLD = timedelta(hours=1), timedelta(hours=6)
@@ -41,7 +41,7 @@ _MOST_LEADS = 10
 
 
 def _rule_of(check: str) -> LeadRule:
-    def rule(reading: Reading) -> Iterator[Lead]:
+    def rule(reading: IncidentReading) -> Iterator[Lead]:
         found = [(_strength(cause, reading), cause) for cause in reading.defects if cause.defect.check == check]
         # Once a defect clearly explains the alerts, one without a known connection to them is another problem.
         if found and any(each.explains_alert and _strength(each, reading) > _CLEAR for each in reading.defects):
@@ -64,7 +64,7 @@ for _check in (*CHECKS, *ACCOUNT_CHECKS):
     FOR_ALL_AGENTS.add(_check.__name__)
 
 
-def _strength(cause: Cause, reading: Reading) -> float:
+def _strength(cause: Cause, reading: IncidentReading) -> float:
     """Return how well a defect explains the alerts, in [0, 1].
 
     A defect that scores 0 is reported only as a side note.
@@ -86,13 +86,13 @@ def _strength(cause: Cause, reading: Reading) -> float:
     return finding.certainty**2 * (_ELSEWHERE if cause.is_elsewhere else 1.0) * _DOUBTFUL ** sum(doubts)
 
 
-def _onset(cause: Cause, reading: Reading) -> float:
+def _onset(cause: Cause, reading: IncidentReading) -> float:
     """Return when the defect began or, if that is unknown, when the problem began."""
     since = cause.finding.since.timestamp()
     return since if cause.finding.is_dated else max(since, reading.since)
 
 
-def _effects(cause: Cause, reading: Reading) -> Iterator[Clue]:
+def _effects(cause: Cause, reading: IncidentReading) -> Iterator[Clue]:
     service, app = cause.defect.service, cause.finding.app
     signal: Signal = "account" if cause.defect.account else "cluster"
     yield from cause.finding.signs[:_NAMED]

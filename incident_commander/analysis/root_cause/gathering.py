@@ -20,7 +20,7 @@ from ..weights import Weights, prior_weights
 from .candidates import Candidate
 from .links import Link, link_of
 from .plugin_rules import PREFIX, plugin_leads, weight_of
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import FOR_ALL_AGENTS
 from .remedies import settings_only
 from .resources import SIMULTANEOUS_SECONDS, WAITING, harm_now
@@ -117,7 +117,7 @@ def gather(
         impact: The measured customer impact. If it is unknown, latency and errors are used instead.
         plugins: The plugins whose rules are applied, or None to use only the built-in rules.
     """
-    reading = Reading(observations, alerting)
+    reading = IncidentReading(observations, alerting)
     context = CauseContext(reading, from_plugins=plugin_leads(reading, plugins) if plugins else ())
     if observations.changes:
         context.reviews = _reviews(context)

@@ -7,7 +7,7 @@ from ...domain.texts.fault_texts import cause_words
 from ...domain.texts.wording import listed
 from ..facts import Fact, form_of
 from ..words import quoted
-from .reading import Reading
+from .reading import IncidentReading
 from .walk import CLEAR, State
 from .weighing import CauseContext
 
@@ -72,7 +72,7 @@ def false_alarm(context: CauseContext) -> tuple[str, str]:
     return f"users do not seem to be affected, but {shown.claim}: {shown.what}", _CHECK_EXPORTER
 
 
-def _is_not_missed(fact: Fact, reading: Reading) -> bool:
+def _is_not_missed(fact: Fact, reading: IncidentReading) -> bool:
     """Return whether only its monitoring says that a component is down, while its callers go on working."""
     is_old = fact.form == "down" and reading.period.now - fact.since > _FELT_SECONDS
     return is_old and not reading.defects and not reading.allows(fact.about, "service_down")

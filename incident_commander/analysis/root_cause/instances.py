@@ -8,7 +8,7 @@ from ...domain.texts.wording import counted
 from ..anomalies.shifts import CLEAR, SLACK_SECONDS, Shift, shift_of
 from ..clues import DECISIVE, Clue, Lead
 from ..words import amount
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import shared_lead_rule
 
 _APART = 4.0
@@ -18,7 +18,7 @@ _WORSE = 2.0
 
 
 @shared_lead_rule
-def odd_instance(reading: Reading) -> Iterator[Lead]:
+def odd_instance(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest an instance whose latency or errors rose far more than those of its peers."""
     peers: dict[tuple[ServiceName, str], list[Shift]] = {}
     for series in reading.observations.instances:

@@ -8,7 +8,7 @@ from ...domain.telemetry import Observations
 from ..call_graph import CallGraph
 from ..changes.failed_rollouts import with_failed_rollouts
 from ..clues import Lead, Passing
-from .reading import Reading, reading_of
+from .reading import IncidentReading, reading_of
 from .registry import FOR_ALL_AGENTS, LEAD_RULES, load_rules
 
 
@@ -59,7 +59,7 @@ def leads_in(observations: Observations) -> Leads:
     return read_leads(reading_of(observations), shared_only=True)
 
 
-def read_leads(reading: Reading, *, shared_only: bool = False) -> Leads:
+def read_leads(reading: IncidentReading, *, shared_only: bool = False) -> Leads:
     """Run the rules that suggest causes, in alphabetical order. A kind of fault needs its observations."""
     load_rules()
     found = [

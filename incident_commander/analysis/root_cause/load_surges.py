@@ -20,7 +20,7 @@ from ..logs.patterns import Pattern
 from ..weights import says
 from ..words import multiple, sentence
 from .entry_points import behind, edges
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import lead_rule, shared_lead_rule
 from .resources import GROWN, SIMULTANEOUS_SECONDS, SURGE, is_symptom, own_strength, traffic_factor
 
@@ -33,7 +33,7 @@ A service's incoming traffic is at least `_MULTIPLIED` times its usual level, wh
 
 
 @shared_lead_rule
-def hostile_traffic(reading: Reading) -> Iterator[Lead]:
+def hostile_traffic(reading: IncidentReading) -> Iterator[Lead]:
     """For each edge service that receives hostile requests, suggest an attack on the most loaded service behind it."""
     observations, graph = reading.observations, reading.graph
     for edge in edges(observations, graph):
@@ -42,7 +42,7 @@ def hostile_traffic(reading: Reading) -> Iterator[Lead]:
 
 
 @lead_rule
-def more_demand(reading: Reading) -> Iterator[Lead]:
+def more_demand(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest an overload when traffic grew at the entry point and most services behind it saw proportional growth."""
     seen = reading.observations
     counted = {s for s in seen.metrics if {"requests", "request", "rps"} & set(words_in(s.metric))}

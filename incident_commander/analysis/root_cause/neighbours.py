@@ -8,7 +8,7 @@ from ..anomalies.metric_kinds import words_in
 from ..clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
 from ..weights import says
 from ..words import multiple, quoted, sentence
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import lead_rule
 from .resources import GROWN, SIMULTANEOUS_SECONDS, traffic_factor
 
@@ -18,7 +18,7 @@ _MOST_QUOTED = 160
 
 
 @lead_rule
-def throttled_by_neighbours(reading: Reading) -> Iterator[Lead]:
+def throttled_by_neighbours(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a noisy neighbour when a service's CPU is throttled or stolen while its machine is busy."""
     held = (d for d in reading.harmful if {"throttled", "throttling", "steal"} & set(words_in(d.series.metric)))
     machines = [
@@ -31,7 +31,7 @@ def throttled_by_neighbours(reading: Reading) -> Iterator[Lead]:
 
 
 @lead_rule
-def background_job(reading: Reading) -> Iterator[Lead]:
+def background_job(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a background job if a service's machine has been busy since the job started and traffic has not grown."""
     busy = [
         d
@@ -56,7 +56,7 @@ def _seen(deviation: Deviation, strength: float) -> Clue:
     return Clue("metrics", sentence(deviation), strength * deviation.score, deviation.onset)
 
 
-def _traffic(service: ServiceName, reading: Reading) -> Clue:
+def _traffic(service: ServiceName, reading: IncidentReading) -> Clue:
     """Return a clue that supports an external cause if traffic is steady, and counts against it if traffic grew."""
     grown = traffic_factor(service, reading.found)
     if grown < GROWN:

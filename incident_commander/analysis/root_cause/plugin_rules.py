@@ -12,7 +12,7 @@ from ...extensions.loading import rule_plugins
 from ...extensions.plugin import PluginFailed
 from ..clues import Clue, Lead
 from ..weights import Weights
-from .reading import Reading
+from .reading import IncidentReading
 
 FIND_SECONDS = 5.0
 """The time limit for one rule in one diagnosis."""
@@ -23,7 +23,7 @@ PREFIX = "plugin:"
 _MAX_CHARACTERS = 300
 
 
-def plugin_leads(reading: Reading, choice: PluginChoice) -> tuple[Lead, ...]:
+def plugin_leads(reading: IncidentReading, choice: PluginChoice) -> tuple[Lead, ...]:
     """Return the causes that the enabled plugin rules suggest for known services, sorted by rule name.
 
     The ranking gives every plugin rule the weight `MAX_WEIGHT`. The weight that the rule declares is applied by scaling
@@ -49,7 +49,7 @@ def findings_of(rule: EvidenceRule, observations: Observations) -> list[Finding]
     return list({(each.service, each.fault): each for each in sorted(found, key=lambda f: abs(f.strength))}.values())
 
 
-def _leads(reading: Reading, choice: PluginChoice) -> Iterator[Lead]:
+def _leads(reading: IncidentReading, choice: PluginChoice) -> Iterator[Lead]:
     for plugin in rule_plugins(choice):
         if not isinstance(rule := plugin.value, EvidenceRule):
             continue

@@ -47,7 +47,7 @@ _SATURATED = 0.8
 
 
 @dataclass(frozen=True)
-class Reading:
+class IncidentReading:
     """The observations of an incident and the time at which each service began to alert."""
 
     observations: Observations
@@ -319,14 +319,14 @@ class Reading:
         return tuple([name for name in near if kind_of(name) == "worker"] or idle) if kind_of(queue) == "queue" else ()
 
 
-_latest: deque[tuple[Observations, Reading]] = deque(maxlen=2)
+_latest: deque[tuple[Observations, IncidentReading]] = deque(maxlen=2)
 
 
-def reading_of(observations: Observations) -> Reading:
+def reading_of(observations: Observations) -> IncidentReading:
     """Return a reading without alert times. An agent asks for it many times, so the latest ones are kept."""
     known = next((reading for seen, reading in tuple(_latest) if seen is observations), None)
     if known is None:
-        _latest.append((observations, known := Reading(observations)))
+        _latest.append((observations, known := IncidentReading(observations)))
     return known
 
 

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterable
 
 from ...extensions.entry_points import built_in
 from ..clues import Lead, Passing
-from .reading import Reading
+from .reading import IncidentReading
 
-LeadRule = Callable[[Reading], Iterable[Lead | Passing]]
+LeadRule = Callable[[IncidentReading], Iterable[Lead | Passing]]
 
 LEAD_RULES: dict[str, LeadRule] = {}
 FOR_ALL_AGENTS: set[str] = set()

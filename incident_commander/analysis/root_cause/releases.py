@@ -6,12 +6,12 @@ from dataclasses import replace
 from ...domain.telemetry import Observations
 from ..changes.releases.judging import JudgedRelease
 from ..clues import STRONG, Lead
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import shared_lead_rule
 
 
 @shared_lead_rule
-def worse_new_instances(reading: Reading) -> Iterator[Lead]:
+def worse_new_instances(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a release if only the new instances are failing, slow, idle or exhausting a resource."""
     for release in suspected_releases(reading):
         if release.differences:
@@ -19,7 +19,7 @@ def worse_new_instances(reading: Reading) -> Iterator[Lead]:
 
 
 @shared_lead_rule
-def began_with_release(reading: Reading) -> Iterator[Lead]:
+def began_with_release(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a release that coincided with failing or slow requests in the released service or a neighbour."""
     for release in suspected_releases(reading):
         if clues := tuple(replace(clue, strength=STRONG * clue.strength) for clue in release.aftermath):
@@ -31,11 +31,11 @@ def blamed_release(observations: Observations) -> JudgedRelease | None:
 
     All voting agents may use this result.
     """
-    found = suspected_releases(Reading(observations))
+    found = suspected_releases(IncidentReading(observations))
     return next((release for release in found if release.is_blamed and not release.is_doubtful), None)
 
 
-def suspected_releases(reading: Reading) -> list[JudgedRelease]:
+def suspected_releases(reading: IncidentReading) -> list[JudgedRelease]:
     """Return the releases that may be the cause.
 
     A release is omitted if the cluster's state already shows the exact defect of its rollout.

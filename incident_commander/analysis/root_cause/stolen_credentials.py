@@ -14,7 +14,7 @@ from ..clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Passing
 from ..logs.audit_trail import AuditLine, bare_names, strange_calls
 from ..weights import says
 from ..words import multiple, quoted, sentence
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import shared_lead_rule
 from .resources import GROWN, traffic_factor
 
@@ -22,7 +22,7 @@ _LEAST_SUPPORT = 0.5
 
 
 @shared_lead_rule
-def stolen_credentials(reading: Reading) -> Iterator[Lead | Passing]:
+def stolen_credentials(reading: IncidentReading) -> Iterator[Lead | Passing]:
     """Suggest a service whose credentials are being used by someone else.
 
     The signs are discounted if announced work, such as a credential rotation or a data export, explains them.
@@ -57,7 +57,7 @@ def stolen_credentials(reading: Reading) -> Iterator[Lead | Passing]:
             yield Passing(store, Clue("changes", what, ANNOUNCED))
 
 
-def _signs(owner: ServiceName, foreign: Sequence[AuditLine], reading: Reading) -> Iterator[Clue]:
+def _signs(owner: ServiceName, foreign: Sequence[AuditLine], reading: IncidentReading) -> Iterator[Clue]:
     """Yield the signs that a service's credentials are misused.
 
     Only the clues that have a time (`at`) are used to determine when the misuse began.
@@ -87,7 +87,7 @@ def _signs(owner: ServiceName, foreign: Sequence[AuditLine], reading: Reading) -
             yield Clue("logs", p.sentence, SLIGHT)
 
 
-def _unexplained(d: Deviation, strength: float, reading: Reading) -> Iterator[Clue]:
+def _unexplained(d: Deviation, strength: float, reading: IncidentReading) -> Iterator[Clue]:
     grown = abs(d.excursion.latest) / max(abs(d.excursion.baseline), 1e-9)
     if (beyond := grown / max(1.0, traffic_factor(d.series.service, reading.found))) > GROWN:
         what = f"{sentence(d)} That is {multiple(beyond)} times as much as its requests explain."

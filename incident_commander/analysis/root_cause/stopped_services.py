@@ -17,7 +17,7 @@ from ..anomalies.metric_kinds import meaning_of
 from ..call_graph import CallGraph
 from ..clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead
 from ..words import amount
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import shared_lead_rule
 
 _NOT_YET_FELT = 0.8
@@ -36,7 +36,7 @@ _FEWEST = 3
 
 
 @shared_lead_rule
-def stopped_service(reading: Reading) -> Iterator[Lead]:
+def stopped_service(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a service that lost all its instances, or whose metrics all stopped while its callers are failing."""
     until, by_service, graph = reading.observations.window.end.timestamp(), reading.series, reading.graph
     for service, own in sorted(by_service.items()):

@@ -25,7 +25,7 @@ from ..clues import Clue, Passing
 from ..words import multiple
 from .entry_points import behind, edges
 from .load_surges import hostile_traffic
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import shared_lead_rule
 from .resources import GROWN, is_symptom, traffic_factor
 
@@ -54,7 +54,7 @@ _FEWEST_ANCHORS = 4
 
 
 @shared_lead_rule
-def passing_crowd(reading: Reading) -> Iterator[Passing]:
+def passing_crowd(reading: IncidentReading) -> Iterator[Passing]:
     """Predict that a surge will end by itself if traffic rose suddenly for only one service behind an edge service."""
     observations, found, graph = reading.observations, reading.found, reading.graph
     for edge in () if any(hostile_traffic(reading)) else edges(observations, graph):
@@ -83,7 +83,7 @@ def passing_crowd(reading: Reading) -> Iterator[Passing]:
 
 
 @shared_lead_rule
-def passing_job(reading: Reading) -> Iterator[Passing]:
+def passing_job(reading: IncidentReading) -> Iterator[Passing]:
     """Predict that a full pool will recover by itself if an unknown client acquired the connections all at once.
 
     By Little's law (L = lambda W), the number of connections in use is determined by the request rate and the request

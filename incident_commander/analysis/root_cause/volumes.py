@@ -13,7 +13,7 @@ from ..clues import DECISIVE, REFUTING, SLIGHT, STRONG, SUPPORTING, Clue, Lead, 
 from ..forecast.limits import time_to_limit
 from ..weights import says
 from ..words import multiple, quoted, sentence
-from .reading import Reading
+from .reading import IncidentReading
 from .registry import shared_lead_rule
 from .resources import GROWN, jumped, own_strength, traffic_factor
 
@@ -31,7 +31,7 @@ _NEARLY_FULL = 0.9
 
 
 @shared_lead_rule
-def filling_volume(reading: Reading) -> Iterator[Lead]:
+def filling_volume(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a full disk when a volume is filling steadily, or is full while writes fail."""
     for d in (d for d in reading.harmful if (d.meaning.kind, d.meaning.resource) == ("saturation", "disk")):
         service, until = d.series.service, _seconds_until_full(d)
@@ -59,7 +59,7 @@ def filling_volume(reading: Reading) -> Iterator[Lead]:
 
 
 @shared_lead_rule
-def slow_volume(reading: Reading) -> Iterator[Lead | Passing]:
+def slow_volume(reading: IncidentReading) -> Iterator[Lead | Passing]:
     """Suggest a volume that became slow without being full.
 
     If planned work explains it, predict that the problem will end by itself.
@@ -97,7 +97,7 @@ def what_fills(logs: tuple[LogRecord, ...], service: ServiceName, since: float) 
     return max(said, key=said.__getitem__, default="data")
 
 
-def _logged(reading: Reading, service: ServiceName, topic: str, strength: float) -> list[Clue]:
+def _logged(reading: IncidentReading, service: ServiceName, topic: str, strength: float) -> list[Clue]:
     own = [p for p in reading.patterns if p.service == service and says(topic, p.example)]
     return [Clue("logs", p.sentence, strength, p.first_seen.timestamp()) for p in own[:1]]
 

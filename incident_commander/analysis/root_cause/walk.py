@@ -12,7 +12,7 @@ from ...domain.base import ServiceName
 from ..call_graph import reached_from
 from ..facts import Fact
 from .caches import asked_instead
-from .reading import Reading
+from .reading import IncidentReading
 
 CLEAR = 0.6
 """The strength at which a component's own facts can make it a likely cause."""
@@ -62,7 +62,7 @@ class State:
 class Walk:
     """The paths that lead from the alerts, and the state of each component that has facts."""
 
-    def __init__(self, reading: Reading) -> None:
+    def __init__(self, reading: IncidentReading) -> None:
         components, seen = reading.components, reading.observations
         self._components, self._about = components, defaultdict[ServiceName, list[Fact]](list)
         for fact in reading.facts:
@@ -127,7 +127,7 @@ class Walk:
         return (round(theirs.strength, 1), -theirs.since) > (round(ours.strength, 1), -ours.since)
 
 
-def _needs(reading: Reading) -> Mapping[ServiceName, frozenset[ServiceName]]:
+def _needs(reading: IncidentReading) -> Mapping[ServiceName, frozenset[ServiceName]]:
     """Return what each component waits for: its dependencies, its machines, and the consumers of its backlog."""
     components = reading.components
     needs = {name: components.callees(name) | components.machines_of(name) for name in reading.names}

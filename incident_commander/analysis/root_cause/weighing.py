@@ -15,7 +15,7 @@ from .candidates import Candidate, explained_by, further_candidates, load_source
 from .excess_errors import Harm
 from .leads import Leads, read_leads
 from .observed_origin import observed_origin
-from .reading import ALERT_WAITS_SECONDS, Reading
+from .reading import ALERT_WAITS_SECONDS, IncidentReading
 from .request_changes import RequestChanges, request_changes
 from .walk import Walk
 
@@ -31,7 +31,7 @@ class CauseContext:
         from_plugins: The evidence from plugin rules, both for and against causes.
     """
 
-    reading: Reading
+    reading: IncidentReading
     reviews: tuple[Review, ...] = ()
     from_plugins: tuple[Lead, ...] = ()
 

@@ -29,7 +29,7 @@ quotations and figures that the model had not read. Tokens are those of one inve
 the time is the mean wait for the model in one case."""
 
 
-class Outcome(Value):
+class AnswerScore(Value):
     """Whether one answer is right.
 
     `top1` is None if the case has no fault. `kind` is None if the kind of fault is not labelled.
@@ -55,8 +55,8 @@ class ModelCase(Value):
     set: str
     case: str
     has_fault: bool
-    without_model: Outcome
-    with_model: Outcome
+    without_model: AnswerScore
+    with_model: AnswerScore
     right_suggestions: tuple[bool, ...]
     examined_right: bool
     investigation: ModelReport
@@ -179,8 +179,8 @@ def comparison_text(found: ModelComparison) -> str:
     return "\n\n".join((title, _answers(summaries), _ANSWERS, _usage(summaries), _USAGE, overall, *_warnings(found)))
 
 
-def _outcome(score: CaseScore) -> Outcome:
-    return Outcome(
+def _outcome(score: CaseScore) -> AnswerScore:
+    return AnswerScore(
         top1=score.top1 if score.service else None,
         kind=score.kind_right,
         wrong_confident=score.verdict != "inconclusive" and not score.top1,
@@ -214,7 +214,7 @@ def _summary(name: str, size: int, cases: Sequence[ModelCase]) -> ModelSummary:
     )
 
 
-def _added(outcomes: Sequence[Outcome]) -> Answers:
+def _added(outcomes: Sequence[AnswerScore]) -> Answers:
     return Answers(
         top1=Count.among(each.top1 for each in outcomes if each.top1 is not None),
         kind=Count.among(each.kind for each in outcomes if each.kind is not None),

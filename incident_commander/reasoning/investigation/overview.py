@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from ...analysis.call_graph import CallGraph
 from ...analysis.changes.in_effect import changes_in_effect
 from ...analysis.root_cause.alerts import ReadAlert
-from ...analysis.root_cause.reading import LONGEST_WAIT_SECONDS, Reading
+from ...analysis.root_cause.reading import LONGEST_WAIT_SECONDS, IncidentReading
 from ...analysis.root_cause.request_changes import request_changes
 from ...analysis.words import sentence
 from ...domain.base import ServiceName
@@ -56,7 +56,7 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
     Args:
         alerting: The time at which each service began to alert.
     """
-    reading = Reading(observations, alerting)
+    reading = IncidentReading(observations, alerting)
     seen, onset = reading.observations, _onset(reading)
     groups = log_groups(seen, onset)
     risen = [each for each in groups if each.has_risen]
@@ -104,7 +104,7 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
     return Overview(sections, onset, known, None if reading.components.is_partial else reading.graph)
 
 
-def _onset(reading: Reading) -> datetime:
+def _onset(reading: IncidentReading) -> datetime:
     """Estimate when the incident began, from the metrics and from the errors that are new."""
     seen, onset = reading.observations, from_epoch(reading.period.onset) - _LAG
     errors = [each for each in log_groups(seen, onset) if each.is_bad and each.since]
@@ -131,7 +131,7 @@ def _alert(read: ReadAlert, onset: datetime) -> Iterator[str]:
 
 
 def _components(
-    reading: Reading, names: Iterable[ServiceName], counts: Mapping[str, Counter[ServiceName]]
+    reading: IncidentReading, names: Iterable[ServiceName], counts: Mapping[str, Counter[ServiceName]]
 ) -> Iterator[str]:
     topology = reading.observations.topology
     listed = {each.name: each for each in topology.services}
@@ -146,7 +146,7 @@ def _components(
         yield f"{title}: {state}" + (f"; calls {some_of(calls, _MOST_NAMED)}" if calls else "")
 
 
-def _metrics(reading: Reading, onset: float) -> Iterator[Entry]:
+def _metrics(reading: IncidentReading, onset: float) -> Iterator[Entry]:
     """Yield one line for each metric that changed, in order of size and then of time.
 
     A metric with labels is represented by the two series that changed most. Changes that had ended before the onset
@@ -165,7 +165,7 @@ def _metrics(reading: Reading, onset: float) -> Iterator[Entry]:
             described.add(key)
 
 
-def _traces(reading: Reading, onset: datetime) -> Iterator[Entry]:
+def _traces(reading: IncidentReading, onset: datetime) -> Iterator[Entry]:
     """Yield the places where requests leave their usual path, and the operations that got slower or fail more often."""
     seen = reading.observations
     for service, diversion in request_changes(seen.traces, onset.timestamp(), seen.logs).diverted.items():
@@ -179,7 +179,7 @@ def _defect(found: Defect) -> str:
     return f"{found.service}: {found.object}, since {found.since:%m-%d %H:%M}{also}: {found.what}"
 
 
-def _changes(reading: Reading, onset: datetime) -> Iterator[str]:
+def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
     """Yield the changes, nearest to the onset first. A deployed commit is listed with its deployment."""
     changes = reading.observations.changes
     placed = changes_in_effect(changes, reading.names)
@@ -194,7 +194,7 @@ def _changes(reading: Reading, onset: datetime) -> Iterator[str]:
         listed.add(key)
 
 
-def _unmonitored(reading: Reading) -> Iterator[str]:
+def _unmonitored(reading: IncidentReading) -> Iterator[str]:
     seen = reading.observations
     measured = {each.service for each in (*seen.metrics, *seen.discovered)}
     for what, have in (("metrics", measured), ("log lines", {each.service for each in seen.logs})):

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from pydantic import Field
 
-from ...aws import Answer, Aws, Camel
+from ...aws import Aws, AwsResponse, Camel
 from ...domain.usage import AiService
 from ..models import Models
 from .parts import Pause, Step, ready, step_of, token
@@ -95,7 +95,7 @@ class DiagnosisAgent:
         steady = frozenset({"NOT_PREPARED", "PREPARED"})
         await ready(f"the agent {id}", lambda: self._status(id), steady, self.pause)
         if await self._status(id) != "PREPARED":
-            await self.aws.read(Answer, _VIA, "PrepareAgent", {"agentId": id})
+            await self.aws.read(AwsResponse, _VIA, "PrepareAgent", {"agentId": id})
         await ready(f"the agent {id}", lambda: self._status(id), frozenset({"PREPARED"}), self.pause)
 
     async def _make_alias(self, id: str) -> str:
@@ -123,7 +123,7 @@ class _Agent(Camel):
         return SUMMARIES in self.memory_configuration.enabled_memory_types
 
 
-class _Got(Answer):
+class _Got(AwsResponse):
     agent: _Agent
 
 
@@ -132,7 +132,7 @@ class _Summary(Camel):
     agent_name: str
 
 
-class _Agents(Answer):
+class _Agents(AwsResponse):
     agent_summaries: tuple[_Summary, ...] = ()
 
 
@@ -141,9 +141,9 @@ class _Alias(Camel):
     agent_alias_name: str = ""
 
 
-class _Aliases(Answer):
+class _Aliases(AwsResponse):
     agent_alias_summaries: tuple[_Alias, ...] = ()
 
 
-class _MadeAlias(Answer):
+class _MadeAlias(AwsResponse):
     agent_alias: _Alias

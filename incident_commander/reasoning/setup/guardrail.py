@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from pydantic import Field
 
-from ...aws import Answer, Aws, Camel
+from ...aws import Aws, AwsResponse, Camel
 from ...domain.usage import AiService
 from .parts import Pause, Step, StepState, ready, step_of, token
 from .wanted import Wanted
@@ -82,17 +82,17 @@ class _Summary(Camel):
     version: str = _DRAFT
 
 
-class _Summaries(Answer):
+class _Summaries(AwsResponse):
     guardrails: tuple[_Summary, ...] = ()
 
 
-class _Status(Answer):
+class _Status(AwsResponse):
     status: str
 
 
-class _Made(Answer):
+class _Made(AwsResponse):
     guardrail_id: str = Field(min_length=1)
 
 
-class _Version(Answer):
+class _Version(AwsResponse):
     version: str = Field(min_length=1)

@@ -7,7 +7,7 @@ from datetime import datetime
 
 from pydantic import Field
 
-from ...aws import Answer, Aws, Camel, Pascal, Rejected
+from ...aws import Aws, AwsResponse, Camel, Pascal, Rejected
 from ...domain.usage import AiService
 from .parts import Document, Step, StepState, step_of, token
 from .wanted import Wanted
@@ -55,9 +55,9 @@ class KnowledgeSource:
             return self._step("missing", told)
         for each in news:
             request = {"Bucket": source.bucket, "Key": source.key(each.name), "Body": each.text.encode()}
-            await self.aws.read(Answer, "s3", "PutObject", {**request, "ContentType": "text/markdown"})
+            await self.aws.read(AwsResponse, "s3", "PutObject", {**request, "ContentType": "text/markdown"})
         for name in gone:
-            await self.aws.read(Answer, "s3", "DeleteObject", {"Bucket": source.bucket, "Key": source.key(name)})
+            await self.aws.read(AwsResponse, "s3", "DeleteObject", {"Bucket": source.bucket, "Key": source.key(name)})
         return self._step("made", f"{told}: {await self._ingest(source)}")
 
     def _step(self, state: StepState, detail: str) -> Step:
@@ -134,7 +134,7 @@ class _SourceSummary(Camel):
     data_source_id: str
 
 
-class _Sources(Answer):
+class _Sources(AwsResponse):
     data_source_summaries: tuple[_SourceSummary, ...] = ()
 
 
@@ -151,7 +151,7 @@ class _DataSource(Camel):
     data_source_configuration: _Configuration
 
 
-class _Described(Answer):
+class _Described(AwsResponse):
     data_source: _DataSource
 
 
@@ -173,7 +173,7 @@ class _JobId(Camel):
     ingestion_job_id: str
 
 
-class _Job(Answer):
+class _Job(AwsResponse):
     ingestion_job: _JobId
 
 
@@ -182,5 +182,5 @@ class _JobSummary(_JobId):
     started_at: datetime
 
 
-class _Jobs(Answer):
+class _Jobs(AwsResponse):
     ingestion_job_summaries: tuple[_JobSummary, ...] = ()

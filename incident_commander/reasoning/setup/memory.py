@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from pydantic import Field
 
-from ...aws import Answer, Aws, Camel
+from ...aws import Aws, AwsResponse, Camel
 from ...domain.usage import AiService
 from .parts import Step, StepState, step_of, token
 from .wanted import Wanted
@@ -62,9 +62,9 @@ class _Memory(Camel):
     status: str = ""
 
 
-class _Summaries(Answer):
+class _Summaries(AwsResponse):
     memories: tuple[_Memory, ...] = ()
 
 
-class _Made(Answer):
+class _Made(AwsResponse):
     memory: _Memory

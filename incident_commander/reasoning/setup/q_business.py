@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from pydantic import Field
 
-from ...aws import Answer, Aws, Camel
+from ...aws import Aws, AwsResponse, Camel
 from ...domain.usage import AiService
 from .parts import BROKEN, Pause, Step, ready, step_of, token
 from .wanted import Wanted
@@ -85,7 +85,7 @@ class Application:
     async def _make_retriever(self, id: str, index: str) -> None:
         native = {"nativeIndexConfiguration": {"indexId": index}}
         request = self._named() | {"applicationId": id, "type": "NATIVE_INDEX", "configuration": native}
-        await self.aws.read(Answer, _VIA, "CreateRetriever", request | {"clientToken": token(request)})
+        await self.aws.read(AwsResponse, _VIA, "CreateRetriever", request | {"clientToken": token(request)})
 
     def _named(self) -> dict[str, object]:
         tags = [{"key": key, "value": value} for key, value in self.wanted.tags.items()]
@@ -98,7 +98,7 @@ class _Application(Camel):
     identity_type: str = ""
 
 
-class _Applications(Answer):
+class _Applications(AwsResponse):
     applications: tuple[_Application, ...] = ()
 
 
@@ -107,7 +107,7 @@ class _Index(Camel):
     status: str = ""
 
 
-class _Indices(Answer):
+class _Indices(AwsResponse):
     indices: tuple[_Index, ...] = ()
 
 
@@ -116,17 +116,17 @@ class _Retriever(Camel):
     status: str = ""
 
 
-class _Retrievers(Answer):
+class _Retrievers(AwsResponse):
     retrievers: tuple[_Retriever, ...] = ()
 
 
-class _Status(Answer):
+class _Status(AwsResponse):
     status: str
 
 
-class _Made(Answer):
+class _Made(AwsResponse):
     application_id: str = Field(min_length=1)
 
 
-class _MadeIndex(Answer):
+class _MadeIndex(AwsResponse):
     index_id: str = Field(min_length=1)

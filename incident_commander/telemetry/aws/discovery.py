@@ -21,7 +21,7 @@ from .inventory import InventoryCache
 from .listing import Dimension, Lister, Metric, WantedStatistic, WatchedStatistic
 from .names import Names, own_name
 from .place import Place
-from .readings import Reading, Unit, as_words
+from .readings import MetricDefinition, Unit, as_words
 
 MOST_RESOURCES = 8
 """The maximum number of ListMetrics calls for one service. Each call returns up to 500 metrics of one resource."""
@@ -136,11 +136,11 @@ def _others(
     return sorted(wanted, key=lambda each: (len(each.metric.dimensions), each.metric.metric_name))
 
 
-def _reading(name: str) -> Reading:
+def _reading(name: str) -> MetricDefinition:
     if _EVENTS.search(name):
-        return Reading(name=name, stat="Sum", metric="discovered", unit="per_second", rate=True)
+        return MetricDefinition(name=name, stat="Sum", metric="discovered", unit="per_second", rate=True)
     unit = _UNITS.get(as_words(name).rpartition("_")[2], "")
-    return Reading(name=name, stat="Average", metric="discovered", unit=unit)
+    return MetricDefinition(name=name, stat="Average", metric="discovered", unit=unit)
 
 
 def _of_instances(known: Sequence[WantedStatistic]) -> list[WantedStatistic]:

@@ -11,7 +11,7 @@ from ...domain.telemetry import Gap
 from ..ttl_cache import TtlCache
 from .names import own_name
 from .place import Place
-from .readings import Reading, Readings, Set, as_words
+from .readings import MetricDefinition, Readings, Set, as_words
 
 KNOWN_SECONDS = 600.0
 """How long the list of metrics is cached. CloudWatch itself takes several minutes to list a new metric."""
@@ -71,7 +71,7 @@ class WantedStatistic:
     """
 
     metric: Metric
-    reading: Reading
+    reading: MetricDefinition
     owner: str
     rank: int
 
@@ -198,7 +198,7 @@ class Lister:
 
     def _known(self, metrics: Iterable[Metric]) -> Iterator[WantedStatistic]:
         """Yield the entries of `cloudwatch.toml` that match one of `metrics`, in the order of that file."""
-        sets: dict[tuple[str, frozenset[str], str], list[tuple[int, Set, Reading]]] = {}
+        sets: dict[tuple[str, frozenset[str], str], list[tuple[int, Set, MetricDefinition]]] = {}
         for rank, of in enumerate(self._readings.sets):
             for reading in of.metrics:
                 key = of.namespace, frozenset(of.dimensions), reading.name
@@ -219,7 +219,7 @@ def _watched(watched: Sequence[WatchedStatistic], known: Sequence[WantedStatisti
             read.add(each.metric.key)
             called = as_words(each.metric.metric_name)
             name = called if called[:1].isalpha() else f"metric_{called}"
-            reading = Reading(name=each.metric.metric_name, stat=each.stat, metric=name, unit="")
+            reading = MetricDefinition(name=each.metric.metric_name, stat=each.stat, metric=name, unit="")
             yield WantedStatistic(each.metric, reading, each.owner, -1)
 
 

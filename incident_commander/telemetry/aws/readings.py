@@ -25,7 +25,7 @@ class ReadingsError(SourceMisconfigured):
     """A CloudWatch metrics file is invalid. The message gives the file and the key, and says what to do."""
 
 
-class Reading(Value):
+class MetricDefinition(Value):
     """One statistic of a CloudWatch metric, and the internal metric that it is converted to.
 
     Attributes:
@@ -57,7 +57,7 @@ class Set(Value):
     namespace: str = Field(min_length=1)
     dimensions: tuple[str, ...] = Field(min_length=1)
     service: str
-    metrics: tuple[Reading, ...] = Field(min_length=1)
+    metrics: tuple[MetricDefinition, ...] = Field(min_length=1)
 
     @model_validator(mode="after")
     def _named(self) -> Self:

@@ -19,7 +19,7 @@ from .dump.files import NAMES, dump_files
 from .instances import by_service
 from .logs import read_logs, read_patterns
 from .metrics import DAYS_AFTER, DAYS_BEFORE, read_metrics
-from .reading import Reading, read_accounts, read_reading, read_series, read_signals
+from .reading import ReadingFile, read_accounts, read_reading, read_series, read_signals
 from .status import read_status
 from .traces import read_traces
 
@@ -124,7 +124,7 @@ def dump_alone(path: Path) -> list[Path]:
         return []  # `read_case` says why it cannot be opened
 
 
-def _as_exported(observations: Observations, reading: Reading) -> Observations:
+def _as_exported(observations: Observations, reading: ReadingFile) -> Observations:
     """Apply the metadata from an export's reading.json to the observations, and return the result."""
     origin = reading.provenance
     return replace(

@@ -119,7 +119,7 @@ class StoredAlert(_Stored):
         return AlertSignal(**dict(self) | {"series": self.series and self.series.series()})
 
 
-class Reading(_Stored):
+class ReadingFile(_Stored):
     """The content of reading.json: when and from where the telemetry was read, and what could not be read.
 
     Attributes:
@@ -160,11 +160,11 @@ class Reading(_Stored):
 Line = TypeVar("Line", bound=_Stored)
 
 
-def read_reading(path: Path) -> tuple[tuple[Reading, ...], Skipped]:
+def read_reading(path: Path) -> tuple[tuple[ReadingFile, ...], Skipped]:
     """Read reading.json. The result is empty if the file is invalid."""
     skipped = Skipped(path.name, "alerts", "entries")
     try:
-        return (Reading.model_validate(read_object(path)),), skipped
+        return (ReadingFile.model_validate(read_object(path)),), skipped
     except Unusable as error:
         skipped.break_off(error)
     except ValidationError as error:

@@ -34,7 +34,7 @@ from .folder import (
     TRACES,
     CaseFolder,
 )
-from .reading import VERBATIM, Described, Reading, StoredAlert, StoredSeries, accounts_text
+from .reading import VERBATIM, Described, ReadingFile, StoredAlert, StoredSeries, accounts_text
 
 
 def write_case(folder: Path, case: CaseFolder, *, compress: bool = False) -> None:
@@ -99,9 +99,9 @@ def _stated(value: Value) -> Fields:
     return value.model_dump(mode="json", exclude_defaults=True)
 
 
-def _reading(case: CaseFolder, empty: tuple[str, ...]) -> Reading:
+def _reading(case: CaseFolder, empty: tuple[str, ...]) -> ReadingFile:
     observed = case.observations
-    return Reading(
+    return ReadingFile(
         window=observed.window,
         onset_hint=observed.onset_hint,
         diagnosed_at=case.diagnosed_at,

@@ -12,9 +12,9 @@ from ...domain.ports import SourceUnavailable
 from ...domain.risk import UTILIZATIONS, Capacities, Capacity
 from ...domain.telemetry import Gap, MetricSeries, Window
 from ..json_api import ApiError
-from .client import Answer, DatadogClient
+from .client import DatadogClient, QueriedSeries
 from .metrics import CHECK_SECONDS, Span
-from .readings import Reading, Readings, chosen
+from .readings import MetricDefinition, Readings, chosen
 from .series import by_service
 
 NAME = "Datadog"
@@ -62,7 +62,9 @@ class Scan:
             found += await asyncio.to_thread(list, self._capacities(reading, part, answer, span))
         return tuple(found)
 
-    def _capacities(self, reading: Reading, part: str, answer: Answer, span: Span) -> Iterator[Capacity]:
+    def _capacities(
+        self, reading: MetricDefinition, part: str, answer: QueriedSeries, span: Span
+    ) -> Iterator[Capacity]:
         for subject in sorted({each.tags.get(part, "") for each in answer.groups}):
             own = replace(answer, groups=tuple(each for each in answer.groups if each.tags.get(part, "") == subject))
             labels = {"environment": self._env, "namespace": subject if part == "kube_namespace" else ""}
@@ -76,5 +78,5 @@ class Scan:
                     )  # fmt: skip
 
 
-def _kind(reading: Reading) -> str:
+def _kind(reading: MetricDefinition) -> str:
     return reading.metric.removeprefix("node_")

@@ -42,7 +42,7 @@ class Group:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class Answer:
+class QueriedSeries:
     """The series of several queries. `times` are the starts of the intervals, in Unix seconds."""
 
     times: FloatArray
@@ -66,7 +66,7 @@ class DatadogClient(RateLimitedApi):
         answer = await self.ask(_Names, "GET", "/api/v1/metrics", query={"from": str(since)})
         return frozenset(answer.metrics)
 
-    async def timeseries(self, queries: Sequence[str], start: int, end: int, step: int) -> Answer:
+    async def timeseries(self, queries: Sequence[str], start: int, end: int, step: int) -> QueriedSeries:
         """Run several queries from `start` to `end` (Unix seconds), with intervals of `step` seconds.
 
         Datadog may use longer steps.
@@ -91,7 +91,7 @@ class DatadogClient(RateLimitedApi):
         lengths = {len(values) for values in found.values}
         if len(found.series) != len(found.values) or lengths - {len(found.times)}:
             raise ApiError(f"{self.name} gave series that do not match their times", REACH)
-        return Answer(
+        return QueriedSeries(
             np.array(found.times, dtype=np.float64) / 1000.0,
             tuple(
                 Group(
@@ -142,7 +142,7 @@ class ScanClient(DatadogClient):
 
     _reserved_until = 0.0
 
-    async def _send(self, request: httpx.Request) -> http_answers.Answer:
+    async def _send(self, request: httpx.Request) -> http_answers.QueriedSeries:
         if (pause := self._reserved_until - time.monotonic()) > 60:
             reason = f"the rest of the rate limit of {self.name} is kept for incidents for {pause:.0f} s"
             raise ApiError(reason, "raise its rate limit, or scan less often with IC_RISK_SCAN_MINUTES")

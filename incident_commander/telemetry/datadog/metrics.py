@@ -18,8 +18,8 @@ from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window, from_epoc
 from ...domain.texts.messages import some_of
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
-from .client import Answer, DatadogClient
-from .readings import Choice, Reading, Readings, chosen
+from .client import DatadogClient, QueriedSeries
+from .readings import Choice, MetricDefinition, Readings, chosen
 from .series import by_service
 
 MOST_SERVICES = 2000
@@ -115,7 +115,7 @@ class DatadogMetrics:
             raise SourceUnavailable(Gap(signal="metrics", reason=reason, remedy="add yours with IC_DATADOG_METRICS"))
         if span.end <= span.start:
             return ()
-        metrics: dict[str, list[Reading]] = {}
+        metrics: dict[str, list[MetricDefinition]] = {}
         for reading in choice.readings:
             metrics.setdefault(reading.metric, []).append(reading)
         deadline = asyncio.get_running_loop().time() + READ_SECONDS
@@ -145,7 +145,7 @@ class DatadogMetrics:
             raise SourceUnavailable(*gaps)
         return Incomplete(series, gaps) if gaps else tuple(series)
 
-    async def _ask(self, readings: Sequence[Reading], span: Span, deadline: float) -> Answer | ApiError:
+    async def _ask(self, readings: Sequence[MetricDefinition], span: Span, deadline: float) -> QueriedSeries | ApiError:
         queries = [query for reading in readings for query in reading.queries(self._scope)]
         try:
             async with asyncio.timeout_at(deadline):

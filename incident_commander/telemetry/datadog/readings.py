@@ -28,7 +28,7 @@ class ReadingsError(SourceMisconfigured):
     """A Datadog metrics file is invalid. The message gives the file and the key, and says what to do."""
 
 
-class Reading(Value):
+class MetricDefinition(Value):
     """A definition of how to read one metric for every service.
 
     Attributes:
@@ -81,7 +81,7 @@ class Readings(Value):
 
     operations: tuple[str, ...] = ()
     outgoing: tuple[str, ...] = ()
-    readings: tuple[Reading, ...] = ()
+    readings: tuple[MetricDefinition, ...] = ()
 
     @model_validator(mode="after")
     def _one_unit(self) -> Self:
@@ -101,7 +101,7 @@ class Choice:
         left_out: Traced operations that match a pattern but are skipped because they exceed `MOST_OPERATIONS`.
     """
 
-    readings: tuple[Reading, ...]
+    readings: tuple[MetricDefinition, ...]
     left_out: tuple[str, ...] = ()
 
 
@@ -122,7 +122,7 @@ def chosen(readings: Readings, names: Collection[str]) -> Choice:
     return Choice(found, tuple(operations[MOST_OPERATIONS:]))
 
 
-def _existing(readings: Readings, names: frozenset[str], operations: list[str]) -> Iterator[Reading]:
+def _existing(readings: Readings, names: frozenset[str], operations: list[str]) -> Iterator[MetricDefinition]:
     for reading in readings.readings:
         if OPERATION in reading.name:
             for operation in operations:

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 import numpy as np
 
 from ...domain.telemetry import FloatArray
-from .client import Answer, Group
-from .readings import Reading
+from .client import Group, QueriedSeries
+from .readings import MetricDefinition
 
 Points = tuple[FloatArray, FloatArray, float]
 """The end times of the intervals (Unix seconds), the values, and the length of an interval in seconds."""
@@ -23,7 +23,7 @@ _OF_AWS = re.compile(r"^(?:app|net|gwy|targetgroup)/([^/]+)/[0-9a-f]+$")
 """A pattern that extracts the name from the identifier of a load balancer or target group."""
 
 
-def by_service(readings: Sequence[Reading], answer: Answer, step: int) -> dict[str, Points]:
+def by_service(readings: Sequence[MetricDefinition], answer: QueriedSeries, step: int) -> dict[str, Points]:
     """Return the series of one metric for each service.
 
     If several definitions have data for a service, the first is used. A definition is skipped if it has less than half
@@ -56,7 +56,7 @@ def _interval(times: FloatArray, step: int) -> float:
     return shortest if shortest <= step or (is_regular and shortest <= _LONGEST_STEPS * step) else float(step)
 
 
-def _of_reading(reading: Reading, answer: Answer, first: int) -> Iterator[tuple[str, FloatArray]]:
+def _of_reading(reading: MetricDefinition, answer: QueriedSeries, first: int) -> Iterator[tuple[str, FloatArray]]:
     parts = _combined(reading, answer, first, _factor)
     if reading.of:
         wholes = _combined(reading, answer, first + 1)
@@ -68,7 +68,10 @@ def _of_reading(reading: Reading, answer: Answer, first: int) -> Iterator[tuple[
 
 
 def _combined(
-    reading: Reading, answer: Answer, query: int, factor: Callable[[Reading, Group], float] = lambda *_: 1.0
+    reading: MetricDefinition,
+    answer: QueriedSeries,
+    query: int,
+    factor: Callable[[MetricDefinition, Group], float] = lambda *_: 1.0,
 ) -> dict[str, FloatArray]:
     """Return the values of each service. Groups with the same service are combined using the query's aggregator."""
     groups: dict[str, list[FloatArray]] = {}
@@ -79,7 +82,7 @@ def _combined(
     return {service: _together(several, reading.by) for service, several in groups.items()}
 
 
-def _factor(reading: Reading, group: Group) -> float:
+def _factor(reading: MetricDefinition, group: Group) -> float:
     """Return the factor that converts a series to the unit of its definition.
 
     For a duration, the factor is derived from the unit that Datadog reports. Otherwise, the definition's own factor is
@@ -112,7 +115,7 @@ def _together(several: Sequence[FloatArray], by: str) -> FloatArray:
     return np.where(seen.any(axis=0), combined, np.nan)
 
 
-def _ratio(part: FloatArray | None, whole: FloatArray, reading: Reading) -> FloatArray:
+def _ratio(part: FloatArray | None, whole: FloatArray, reading: MetricDefinition) -> FloatArray:
     """Divide `part` by `whole`, with NaN where `whole` is 0. If `part` is a rate, its missing values count as 0."""
     if part is None:
         part = np.full(whole.size, np.nan)

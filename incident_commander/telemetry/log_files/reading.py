@@ -26,7 +26,7 @@ _PERMIT = "correct the topology file, or give the server's user read access"
 _JOURNAL = "check the unit's name, that journalctl is installed, and that the server's user is in systemd-journal"
 
 
-class Reading:
+class LogScan:
     """One pass over the logs of a service, until a deadline on `time.monotonic`.
 
     `read` and `check` block, but yield after each step so that the services can take turns.

@@ -17,7 +17,7 @@ from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
 from ..source import LastSeen, SourceState
 from ..topology_file import ServiceFacts
-from .reading import Reading
+from .reading import LogScan
 
 READ_SECONDS = 20.0  # anything that is not read by then is reported as a gap
 ABANDON_SECONDS = 30.0  # for a read that does not return, for example from a network file system
@@ -44,17 +44,17 @@ class LogFilesSource:
     async def check(self) -> SourceState:
         """Check every pattern, file and unit, and return the state."""
         with suppress(SourceUnavailable):  # its gaps are in the state
-            await self._each(Reading.check)
+            await self._each(LogScan.check)
         return self.seen()
 
     async def close(self) -> None:
         """Do nothing, because no file stays open between reads."""
 
-    async def _each(self, steps: Callable[[Reading], Iterator[None]]) -> tuple[list[LogRecord], list[Gap]]:
+    async def _each(self, steps: Callable[[LogScan], Iterator[None]]) -> tuple[list[LogRecord], list[Gap]]:
         """Run the steps of all services in a thread, record the state, and return the records and the gaps."""
         deadline = time.monotonic() + READ_SECONDS
         readings = [
-            Reading(name, [str(self._folder / pattern) for pattern in facts.logs], facts.journal, deadline)
+            LogScan(name, [str(self._folder / pattern) for pattern in facts.logs], facts.journal, deadline)
             for name, facts in self._services.items()
         ]
         # The services take turns, so that one with many lines cannot use up the time of the others.

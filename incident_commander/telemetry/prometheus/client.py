@@ -214,7 +214,7 @@ class PrometheusClient(JsonApi):
             found.append(RangeSeries(series.metric, times[finite], values[finite]))
         return RangeAnswer(tuple(found), self._warnings(answer))
 
-    def _warnings(self, answer: "_Answer") -> Warnings:
+    def _warnings(self, answer: "_SuccessAnswer") -> Warnings:
         # Some versions of Prometheus and Thanos put remarks on a query there, such as "metric might not be a counter".
         told = [each for each in answer.warnings or () if "PromQL info:" not in each]
         if answer.is_partial and not told:
@@ -317,33 +317,33 @@ class _Matrix(BaseModel):
     result: list[_Series]
 
 
-class _Answer(BaseModel):
+class _SuccessAnswer(BaseModel):
     status: Literal["success"]
     warnings: tuple[str, ...] | None = None
     is_partial: bool = Field(default=False, alias="isPartial")
 
 
-class _ScalarAnswer(_Answer):
+class _ScalarAnswer(_SuccessAnswer):
     data: _Scalar | _ScalarAsVector
 
 
-class _VectorAnswer(_Answer):
+class _VectorAnswer(_SuccessAnswer):
     data: _Vector
 
 
-class _MatrixAnswer(_Answer):
+class _MatrixAnswer(_SuccessAnswer):
     data: _Matrix
 
 
-class _NamesAnswer(_Answer):
+class _NamesAnswer(_SuccessAnswer):
     data: list[str]
 
 
-class _SeriesAnswer(_Answer):
+class _SeriesAnswer(_SuccessAnswer):
     data: list[dict[str, str]]
 
 
-class _MetadataAnswer(_Answer):
+class _MetadataAnswer(_SuccessAnswer):
     data: dict[str, list[Metadata]]
 
 

@@ -8,7 +8,7 @@ from ...analysis.meaning import Measure, Pair, failure_pattern, outcome_label, p
 from ...domain.discovery.programs import words_in
 from .components import Components
 from .naming import Label, escaped
-from .readings import Reading, Unit
+from .readings import MetricDefinition, Unit
 from .server_requests import Requests
 from .survey import Sample, Survey, is_about_backends, is_about_requests
 
@@ -29,23 +29,23 @@ _JOBS = frozenset(("job", "jobs", "task", "tasks"))
 _MILLISECONDS = {"seconds": 1000.0, "milliseconds": 1.0, "ms": 1.0, "microseconds": 0.001}
 
 
-def derived_readings(components: Components, survey: Survey) -> tuple[Reading, ...]:
+def derived_readings(components: Components, survey: Survey) -> tuple[MetricDefinition, ...]:
     """Return the best definition of each standard metric for each service. Also give each service its kind."""
     samples: dict[str, dict[str, Sample]] = defaultdict(dict)
-    backends: list[Reading] = []
+    backends: list[MetricDefinition] = []
     for each in survey.own:
         service = components.naming.service_of(each.labels)
         if is_about_backends(each.name, survey.measures[each.name]):
             backends += _of_backends(components, survey, each)
         elif components.services.get(each.target, service) == service:  # or a label of its own would misname it
             samples[service].setdefault(each.name, each)
-    found: list[Reading] = []
+    found: list[MetricDefinition] = []
     for service, own in samples.items():
         measures = {name: survey.measures[name] for name in own}
         # A metric about a part of the work, such as slow requests, must not stand for all of it.
         of_name = set(words_in(service))
         whole = {name: each for name, each in measures.items() if each.qualifiers <= of_name | {"up"}}
-        best: dict[str, Reading] = {}
+        best: dict[str, MetricDefinition] = {}
         for reading in _Program(own, whole, components).readings():
             best.setdefault(reading.metric, reading)
         found += best.values()
@@ -68,7 +68,7 @@ class _Program:
         own = (name for name, each in measures.items() if not each.is_outbound)
         self._ranked = sorted(own, key=self._rank)
 
-    def readings(self) -> Iterator[Reading]:
+    def readings(self) -> Iterator[MetricDefinition]:
         counters = [name for name in self._of("requests") if is_about_requests(self._measures[name])]
         histograms = self._of("duration", "distribution", "request")
         for name in sorted((*counters, *histograms), key=lambda name: not outcome_label(self._samples[name].labels)):
@@ -85,7 +85,7 @@ class _Program:
             if not self._has(name, "bytes", "idle", "ceiling") and "state" not in self._samples[name].labels:
                 yield _reading("connections_in_use", "count", sum=_selected(name))
 
-    def _of_pair(self, pair: Pair, *, is_main: bool) -> Iterator[Reading]:
+    def _of_pair(self, pair: Pair, *, is_main: bool) -> Iterator[MetricDefinition]:
         first, second = _selected(pair.first), _selected(pair.second)
         part, whole = f"rate({first}[$range])", f"rate({second}[$range])"
         measure = self._measures[pair.first]
@@ -120,7 +120,7 @@ class _Program:
         return self._measures[name].rank_in("request"), len(self._measures[name].words), name
 
 
-def _of_backends(components: Components, survey: Survey, sample: Sample) -> Iterator[Reading]:
+def _of_backends(components: Components, survey: Survey, sample: Sample) -> Iterator[MetricDefinition]:
     """Yield a proxy's view of its backends, for those that have no request metrics of their own."""
     label = next((name for name in peer_labels()[0] if name in sample.labels), "")
     measure = survey.measures[sample.name]
@@ -131,7 +131,7 @@ def _of_backends(components: Components, survey: Survey, sample: Sample) -> Iter
             yield from _of_requests(sample, components, where=(where,), named_by=(Label(label=label),))
 
 
-def _of_requests(sample: Sample, components: Components, **scope: object) -> Iterator[Reading]:
+def _of_requests(sample: Sample, components: Components, **scope: object) -> Iterator[MetricDefinition]:
     """Yield the request rate, the error ratio and the latency that one counter or histogram provides."""
     family, label = sample.name.removesuffix("_count"), outcome_label(sample.labels)
     is_timed = family != sample.name and family.endswith(("_seconds", "_milliseconds", "_ms"))
@@ -153,5 +153,5 @@ def _selected(name: str) -> str:
     return f"{name}{{$match}}"
 
 
-def _reading(metric: str, unit: Unit, **how: str | float) -> Reading:
-    return Reading.model_validate({"metric": metric, "unit": unit, "exporter": DERIVED, **how})
+def _reading(metric: str, unit: Unit, **how: str | float) -> MetricDefinition:
+    return MetricDefinition.model_validate({"metric": metric, "unit": unit, "exporter": DERIVED, **how})

@@ -10,7 +10,7 @@ from .client import PrometheusClient, RangeSeries, partial_gaps
 from .metrics import Server, joined
 from .naming import SERVICE
 from .pace import Grid
-from .readings import INSTANCE, RANK, VERSION, Reading
+from .readings import INSTANCE, RANK, VERSION, MetricDefinition
 
 MOST_INSTANCES = 50
 """The maximum number of instances that are compared for a service. With 20 metrics each, that is 1,000 series."""
@@ -82,7 +82,7 @@ def _oldest_and_newest(several: list[RangeSeries]) -> list[RangeSeries]:
     return [*by_age[: MOST_INSTANCES // 2], *by_age[-MOST_INSTANCES // 2 :]]
 
 
-def _is_among(reading: Reading, names: Set[str]) -> bool:
+def _is_among(reading: MetricDefinition, names: Set[str]) -> bool:
     """Return whether the metric that a definition reads is in `names`.
 
     For a histogram, its `_count` metric is checked, because `names` does not include buckets.
@@ -91,8 +91,8 @@ def _is_among(reading: Reading, names: Set[str]) -> bool:
 
 
 def _preferred(
-    answered: Sequence[RangeSeries], readings: Sequence[Reading]
-) -> Iterator[tuple[ServiceName, Reading, list[RangeSeries]]]:
+    answered: Sequence[RangeSeries], readings: Sequence[MetricDefinition]
+) -> Iterator[tuple[ServiceName, MetricDefinition, list[RangeSeries]]]:
     by_rank: dict[tuple[int, ServiceName], list[RangeSeries]] = {}
     for series in answered:
         if series.values.size and (INSTANCE in series.labels or VERSION in series.labels):

@@ -14,7 +14,7 @@ from .derived_readings import derived_readings
 from .naming import Naming
 from .probed_services import add_probed_services
 from .queries import Queries
-from .readings import Reading
+from .readings import MetricDefinition
 from .survey import Survey, take_survey
 
 FRESH_SECONDS = 300.0
@@ -43,7 +43,7 @@ class Inventory:
 
     topology: Topology
     jobs: tuple[str, ...] = ()
-    readings: tuple[Reading, ...] = ()
+    readings: tuple[MetricDefinition, ...] = ()
     probes: frozenset[tuple[str, str]] = frozenset()
 
 

@@ -19,7 +19,7 @@ from .inventory import Inventory, Surveyor
 from .naming import SERVICE, Naming
 from .pace import INTERVAL, Grid, Pace
 from .queries import Queries
-from .readings import RANK, Reading
+from .readings import RANK, MetricDefinition
 
 MOST_SERVICES = 2000
 """The maximum number of services for which a metric is read."""
@@ -53,7 +53,7 @@ class Server:
 
     pace: Pace
     recorded: tuple[str, ...]
-    readings: tuple[Reading, ...]
+    readings: tuple[MetricDefinition, ...]
     naming: Naming
     names: frozenset[str]
     warnings: Warnings = ()
@@ -86,7 +86,7 @@ class _Trouble:
 
 
 @dataclass(frozen=True, slots=True)
-class _Answer:
+class _QueryResult:
     series: tuple[MetricSeries, ...]
     troubles: tuple[_Trouble, ...] = ()
     failed: bool = False
@@ -213,7 +213,9 @@ class PrometheusMetrics:
             else:
                 task.cancel()
                 late = f"{self._client.name} did not answer within {READ_SECONDS:g} s"
-                answers.append(_Answer((), (_Trouble(query.metric, late, "restrict it by IC_PROMETHEUS_MATCH"),), True))
+                answers.append(
+                    _QueryResult((), (_Trouble(query.metric, late, "restrict it by IC_PROMETHEUS_MATCH"),), True)
+                )
         gaps = tuple(_gaps([trouble for answer in answers for trouble in answer.troubles]))
         if not any(gap.remedy == PARTIAL_REMEDY for gap in gaps):
             gaps = (*gaps, *partial_gaps("metrics", server.warnings))
@@ -230,7 +232,7 @@ class PrometheusMetrics:
         for pattern in filter(None, server.recorded if self._client.cloudwatch else ["|".join(server.recorded)]):
             selected = naming.named(f'{{$match,__name__=~"{pattern}"}}')
             yield _Query("recorded", "", self._filled(f"avg by (__name__, {SERVICE}) ({selected})", grid, server), True)
-        readings: dict[str, list[Reading]] = {}
+        readings: dict[str, list[MetricDefinition]] = {}
         for reading in server.readings:
             readings.setdefault(reading.metric, []).append(reading)
         for metric, of_metric in readings.items():
@@ -249,11 +251,11 @@ class PrometheusMetrics:
             promql = by_exact_names(promql, server.names)
         return promql.replace("$match", self._match).replace("$range", f"{grid.reach:g}s")
 
-    async def _answer(self, query: _Query, grid: Grid, pace: Pace) -> _Answer:
+    async def _answer(self, query: _Query, grid: Grid, pace: Pace) -> _QueryResult:
         try:
             answer = await self._client.range(query.promql, grid.first, grid.last, grid.step)
         except ApiError as error:
-            return _Answer((), (_Trouble(query.metric, error.reason, error.remedy),), True)
+            return _QueryResult((), (_Trouble(query.metric, error.reason, error.remedy),), True)
         troubles = [_Trouble(query.metric, warning, PARTIAL_REMEDY) for warning in answer.warnings]
         found = _preferred(answer, query)
         if len(found) > MOST_SERVICES:
@@ -277,7 +279,7 @@ class PrometheusMetrics:
             )
             for (metric, service), several in islice(found.items(), MOST_SERVICES)
         )
-        return _Answer(series, tuple(troubles))
+        return _QueryResult(series, tuple(troubles))
 
     def _skewed(self, ahead: float) -> Gap:
         way = "ahead of" if ahead > 0 else "behind"

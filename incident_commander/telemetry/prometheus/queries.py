@@ -15,7 +15,7 @@ from ...domain.files.toml import TomlFile, explained, load_toml
 from ...domain.telemetry import ServiceKind
 from ..source import SourceMisconfigured
 from .naming import Label, Naming, Scrapers
-from .readings import Reading, Unit, check_selectors, selected_names
+from .readings import MetricDefinition, Unit, check_selectors, selected_names
 from .server_requests import Requests
 
 _FILE = Path(__file__).with_name("queries.toml")
@@ -80,7 +80,7 @@ class Queries(Value):
     labels: tuple[Label, ...] = ()
     scrapers: Scrapers = Scrapers()
     recorded: dict[str, Unit] = {}
-    readings: tuple[Reading, ...] = ()
+    readings: tuple[MetricDefinition, ...] = ()
     requests: tuple[Requests, ...] = ()
     calls: tuple[Calls, ...] = ()
     services: dict[str, Facts] = {}
@@ -110,7 +110,7 @@ class Queries(Value):
         """The names of the metrics that the definitions use, except those in `requests`."""
         return frozenset((*self.recorded, *(name for reading in self.readings for name in reading.names)))
 
-    def available(self, names: Set[str] | None) -> tuple[Reading, ...]:
+    def available(self, names: Set[str] | None) -> tuple[MetricDefinition, ...]:
         """Return the definitions for which a server has data.
 
         Args:

@@ -29,7 +29,7 @@ _CONTAINER = "ic_container"
 _CONTAINER_LABELS = ("exported_container", "container")
 
 
-class Reading(Value):
+class MetricDefinition(Value):
     """A definition of how to read a metric from one kind of exporter, using exactly one of the methods below.
 
     In every selector, `$match` is replaced with the environment's matchers, and `$range` with a duration long enough to

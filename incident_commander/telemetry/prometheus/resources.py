@@ -8,7 +8,7 @@ from ...domain.discovery.programs import program, program_named
 from ...domain.risk import UTILIZATIONS, RiskKind
 from .naming import Label
 from .queries import Queries
-from .readings import Reading, selected_names
+from .readings import MetricDefinition, selected_names
 from .survey import prefix_of
 
 _KINDS: dict[str, RiskKind] = {"disk": "disk", "memory": "memory", "files": "descriptors", "connections": "connections"}
@@ -60,7 +60,7 @@ def resources_among(measures: Mapping[str, Measure], queries: Queries) -> dict[s
     return dict(sorted({each.used: each for each in reversed(found)}.items()))
 
 
-def _of_reading(reading: Reading) -> Resource:
+def _of_reading(reading: MetricDefinition) -> Resource:
     """Use a definition from the queries file, which knows the pairs whose names have nothing in common."""
     kind, named_by = UTILIZATIONS[reading.metric], reading.named_by
     if not reading.part:

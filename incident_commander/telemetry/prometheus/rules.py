@@ -75,7 +75,7 @@ async def read_rules(client: PrometheusClient) -> Rules:
     if client.cloudwatch:
         return Rules()
     try:
-        answer = await client.document("rules", _Answer)
+        answer = await client.document("rules", _RulesAnswer)
     except ApiError as error:
         return Rules(error=error)
     return Rules(tuple(rule for group in answer.data.groups or () for rule in group.rules or ()))
@@ -105,5 +105,5 @@ class _Groups(BaseModel):
     groups: list[_Group] | None = None
 
 
-class _Answer(BaseModel):
+class _RulesAnswer(BaseModel):
     data: _Groups

@@ -8,7 +8,7 @@ from pydantic import Field, model_validator
 
 from ...domain.base import Value
 from .naming import Label, Naming
-from .readings import Reading
+from .readings import MetricDefinition
 
 QUANTILES = {"latency_p50_ms": 0.5, "latency_p99_ms": 0.99}
 
@@ -79,7 +79,7 @@ class Requests(Value):
         names = f'__name__=~"{"|".join((*counters, *histograms))}"'
         return tuple(_selector("", "$match", names, _NATIVE, where) for where in self.where or ("",))
 
-    def readings(self, names: Set[str] | None, naming: Naming) -> Iterator[Reading]:
+    def readings(self, names: Set[str] | None, naming: Naming) -> Iterator[MetricDefinition]:
         """Yield the definitions for reading each metric, best first.
 
         Args:
@@ -104,7 +104,7 @@ class Requests(Value):
                     highest = f"histogram_quantile({quantile}, {buckets})"
                     yield self._reading(metric, max=highest, times=self._factor(name))
 
-    def _counted(self, rate: str, name: str, *where: str) -> Iterator[Reading]:
+    def _counted(self, rate: str, name: str, *where: str) -> Iterator[MetricDefinition]:
         """Yield the definitions of the request rate and the error ratios for a request counter.
 
         Args:
@@ -121,7 +121,7 @@ class Requests(Value):
                 # Without a status there is nothing to be said about errors, not even that there are none.
                 yield self._reading(metric, part=selected(f'=~"{results}"'), whole=selected('!=""'))
 
-    def _mean(self, name: str, where: str) -> Reading:
+    def _mean(self, name: str, where: str) -> MetricDefinition:
         """Return the definition of mean latency for metrics that have no buckets, such as summaries."""
         bucket = _selector(f"{name}_bucket", "$match", 'le="+Inf"', where)
         without = f"unless ignoring (le) rate({bucket}[$range])"  # a rate outlasts the series of a target that is down
@@ -133,10 +133,10 @@ class Requests(Value):
             times=self._factor(name),
         )
 
-    def _reading(self, metric: str, **how: str | float) -> Reading:
+    def _reading(self, metric: str, **how: str | float) -> MetricDefinition:
         unit = {"request_rate": "per_second", "error_ratio": "ratio", "client_error_ratio": "ratio"}.get(metric, "ms")
         common = {"metric": metric, "unit": unit, "exporter": self.exporter, "named_by": self.named_by}
-        return Reading.model_validate({**common, **how})
+        return MetricDefinition.model_validate({**common, **how})
 
     def _factor(self, name: str) -> float:
         return next((factor for end, factor in _UNITS.items() if name.endswith(end)), _UNITS[f"_{self.unit or 'ms'}"])

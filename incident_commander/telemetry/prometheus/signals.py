@@ -51,7 +51,7 @@ class _Why(NamedTuple):
 
 
 @dataclass(slots=True)
-class _Reading:
+class _SharedEvaluation:
     """The state that is shared while the alerts of one diagnosis are evaluated.
 
     Attributes:
@@ -93,7 +93,7 @@ class PrometheusSignals:
         deadline = asyncio.get_running_loop().time() + READ_SECONDS
         grid = _grid(window, pace, alerts[0].starts_at.timestamp())
         rules = await self._rules.get(None, lambda: read_rules(self._client))
-        reading = _Reading(rules, pace, grid, self._scraped(grid, pace, metrics))
+        reading = _SharedEvaluation(rules, pace, grid, self._scraped(grid, pace, metrics))
         read = [await self._signal(alert, reading, deadline) for alert in alerts]
         gaps = (*_gaps(alerts, [why for _, why in read]), *partial_gaps("alerts", reading.warnings))
         return Incomplete((signal for signal, _ in read), gaps)
@@ -103,7 +103,9 @@ class PrometheusSignals:
         for cache in (self._rules, self._ranges, self._sizes):
             cache.close()
 
-    async def _signal(self, alert: Alert, reading: _Reading, deadline: float) -> tuple[AlertSignal | None, _Why | None]:
+    async def _signal(
+        self, alert: Alert, reading: _SharedEvaluation, deadline: float
+    ) -> tuple[AlertSignal | None, _Why | None]:
         linked = expression_in(alert.generator_url)
         rules = reading.rules.of_alert(alert, linked)
         if not rules and not linked:
@@ -135,7 +137,7 @@ class PrometheusSignals:
         return signal, _Why(empty, "check that IC_PROMETHEUS_URL and IC_PROMETHEUS_MATCH cover its metrics")
 
     async def _evaluated(
-        self, signal: AlertSignal, expression: promql.Expr, labels: Mapping[str, str], reading: _Reading
+        self, signal: AlertSignal, expression: promql.Expr, labels: Mapping[str, str], reading: _SharedEvaluation
     ) -> AlertSignal | None:
         """Evaluate an alert's rule and return its signal.
 
@@ -179,7 +181,9 @@ class PrometheusSignals:
             fallback = fallback or found
         return fallback
 
-    async def _results(self, value: promql.Expr, signal: AlertSignal, reading: _Reading) -> tuple[RangeSeries, ...]:
+    async def _results(
+        self, value: promql.Expr, signal: AlertSignal, reading: _SharedEvaluation
+    ) -> tuple[RangeSeries, ...]:
         query, grid = restricted(value, self._match), reading.grid
         if grid.empty:
             return ()
@@ -191,7 +195,7 @@ class PrometheusSignals:
         reading.warnings += answer.warnings
         return answer.series
 
-    async def _check_size(self, expression: promql.Expr, reading: _Reading) -> None:
+    async def _check_size(self, expression: promql.Expr, reading: _SharedEvaluation) -> None:
         """Count the series that an untrusted expression selects, and raise Refused if there are too many."""
         query, grid = size_query(expression, self._match), reading.grid
         reading.spend(query)
@@ -232,7 +236,7 @@ def _grid(window: Window, pace: Pace, fired_at: float) -> Grid:
     return replace(grid, first=grid.first + shift, last=last)
 
 
-def _completed(own: RangeSeries | None, condition: Condition, reading: _Reading) -> RangeSeries | None:
+def _completed(own: RangeSeries | None, condition: Condition, reading: _SharedEvaluation) -> RangeSeries | None:
     """Correct the zeros in an alert's series.
 
     If a missing sample means zero, zeros are filled in. For a rule with `absent`, the zeros from before the metric was

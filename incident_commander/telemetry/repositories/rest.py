@@ -11,7 +11,7 @@ from pydantic import BaseModel, SecretStr, ValidationError
 
 from ...domain.breaker import Breaker, BreakerOpen
 from ...domain.texts.messages import first_mistake
-from ..http_answers import Answer, TooLarge, answer_to, asked_pause, no_answer
+from ..http_answers import HttpResponse, TooLarge, answer_to, asked_pause, no_answer
 from .host import RepositoryError
 
 A = TypeVar("A", bound=BaseModel)
@@ -123,7 +123,7 @@ class RestClient:
         """Close the connections."""
         await self._http.aclose()
 
-    async def _ask(self, url: httpx.URL, headers: Mapping[str, str]) -> Answer:
+    async def _ask(self, url: httpx.URL, headers: Mapping[str, str]) -> HttpResponse:
         try:
             self._breaker.enter()
             async with asyncio.timeout(self._seconds):
@@ -140,7 +140,7 @@ class RestClient:
         self._breaker.worked()
         return answer
 
-    async def _fetch(self, url: httpx.URL, headers: Mapping[str, str]) -> Answer:
+    async def _fetch(self, url: httpx.URL, headers: Mapping[str, str]) -> HttpResponse:
         """Fetch a URL and follow redirects within the same host. Such redirects occur after a repository is renamed."""
         for _ in range(_MOST_REDIRECTS + 1):
             answer = await answer_to(self._http, self._http.build_request("GET", url, headers=headers), MOST_BYTES)
@@ -155,7 +155,7 @@ class RestClient:
             url = target
         raise RepositoryError(f"{self._api.title} at {url.host} redirects in a circle", self._reach())
 
-    def _judged(self, answer: Answer) -> Reply:
+    def _judged(self, answer: HttpResponse) -> Reply:
         status = answer.status
         if httpx.codes.is_success(status) or status in (400, 404, 409, 422):
             return Reply(status, answer.body)
@@ -182,7 +182,7 @@ class RestClient:
         return f"check the server, the network and {self._api.setting}_URL"
 
 
-def _wait_seconds(answer: Answer) -> float | None:
+def _wait_seconds(answer: HttpResponse) -> float | None:
     """Return how long the host asks the client to wait, or None if the response is not about a rate limit.
 
     GitHub also uses status 403 for rate limits.

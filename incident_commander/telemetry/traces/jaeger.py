@@ -7,7 +7,7 @@ from datetime import timedelta
 from ...domain.base import ServiceName
 from .client import TracesClient
 from .jaeger_api import JaegerApi
-from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, Reading, slow_from, split
+from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, SampledSpans, slow_from, split
 from .spans import Call
 
 MOST_SERVICES = 100
@@ -32,9 +32,9 @@ class JaegerReader:
         self._api = JaegerApi(client)
         self.name = client.name
 
-    async def read(self, start: float, end: float) -> Reading:
+    async def read(self, start: float, end: float) -> SampledSpans:
         """Read a few traces from every service, and then more traces from the entry-point services."""
-        reading = Reading()
+        reading = SampledSpans()
         before, trouble = split(start, end)
         services = await self._services(reading)
         failing, usual = _each(FAILING, services), _each(USUAL, services)
@@ -65,9 +65,9 @@ class JaegerReader:
         await self._add(reading, searches)
         return reading
 
-    async def sample(self, start: float, end: float) -> Reading:
+    async def sample(self, start: float, end: float) -> SampledSpans:
         """Read a few traces of each service, to find the calls between services."""
-        reading = Reading()
+        reading = SampledSpans()
         services = await self._services(reading)
         await self._add(reading, [_Search(service, Period(start, end), LEAST) for service in services])
         return reading
@@ -77,12 +77,12 @@ class JaegerReader:
         found = await self._api.calls(end, CALLS_FROM)
         return tuple((ServiceName(caller), ServiceName(callee)) for caller, callee in found if caller != callee)
 
-    async def look(self, end: float) -> Reading:
+    async def look(self, end: float) -> SampledSpans:
         """Test the connection by searching one service after another until a recent trace is found.
 
         Several searches might be needed, because Jaeger also lists inactive services.
         """
-        reading, lately = Reading(), Period(end - LOOKED_SECONDS, end)
+        reading, lately = SampledSpans(), Period(end - LOOKED_SECONDS, end)
         services = await self._services(reading)
         for first in range(0, len(services), TracesClient.at_once):
             await self._add(
@@ -92,14 +92,14 @@ class JaegerReader:
                 break
         return reading
 
-    async def _services(self, reading: Reading) -> Sequence[str]:
+    async def _services(self, reading: SampledSpans) -> Sequence[str]:
         found = [name for names in await reading.ask([self._api.services()]) for name in names if name not in _OWN]
         if len(found) > MOST_SERVICES:
             reason = f"{self.name} has {len(found):,} services, and only {MOST_SERVICES} are searched for traces"
             reading.notes.append((reason, "use Tempo, which searches all services at once"))
         return found[:MOST_SERVICES]
 
-    async def _add(self, reading: Reading, searches: Sequence["_Search"]) -> None:
+    async def _add(self, reading: SampledSpans, searches: Sequence["_Search"]) -> None:
         for spans, unreadable, error in await reading.ask(
             self._api.traces(each.service, each.period, each.most, failed=each.failed, slow_ms=each.slow_ms)
             for each in searches

@@ -76,7 +76,7 @@ def slow_from(durations_ms: Iterable[float]) -> float | None:
 
 
 @dataclass(slots=True)
-class Reading:
+class SampledSpans:
     """The spans that were read for a window, and the problems that occurred.
 
     Attributes:

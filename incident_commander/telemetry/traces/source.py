@@ -17,7 +17,7 @@ from ..ttl_cache import TtlCache
 from .access import ServerAt, client_of
 from .client import TracesClient
 from .jaeger import JaegerReader
-from .sampling import Reading
+from .sampling import SampledSpans
 from .spans import Call, services_in, spans_of
 from .tempo import TempoReader
 
@@ -35,11 +35,11 @@ class TraceReader(Protocol):
     @property
     def name(self) -> str: ...
 
-    async def read(self, start: float, end: float) -> Reading:
+    async def read(self, start: float, end: float) -> SampledSpans:
         """Read failed, slow and other traces from the incident period, and normal traces from before it."""
         ...
 
-    async def sample(self, start: float, end: float) -> Reading:
+    async def sample(self, start: float, end: float) -> SampledSpans:
         """Read a sample of traces that shows which services call each other."""
         ...
 
@@ -51,7 +51,7 @@ class TraceReader(Protocol):
         """
         ...
 
-    async def look(self, end: float) -> Reading:
+    async def look(self, end: float) -> SampledSpans:
         """Test the connection by finding and fetching a few recent traces, as an investigation would."""
         ...
 
@@ -155,8 +155,8 @@ class TracesSource(HttpSource):
             remedy = error.remedy if error.down else "let it serve /api/dependencies, or set IC_TOPOLOGY_FILE"
             return (), (Gap(signal="topology", reason=reason, remedy=remedy),)
 
-    async def _spans(self, reading: Reading, signal: Signal) -> tuple[tuple[Span, ...], tuple[Gap, ...]]:
-        """Return the spans and the gaps of a `Reading`.
+    async def _spans(self, reading: SampledSpans, signal: Signal) -> tuple[tuple[Span, ...], tuple[Gap, ...]]:
+        """Return the spans and the gaps of a `SampledSpans`.
 
         Raises:
             SourceUnavailable: The requests failed and no spans were read.

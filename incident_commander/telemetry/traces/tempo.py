@@ -13,7 +13,7 @@ from ...domain.texts.wording import counted
 from ..json_api import ApiError
 from .client import TracesClient
 from .otlp import OtlpTraces, Several, read_otlp
-from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, Reading, evenly, slow_from, split
+from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, SampledSpans, evenly, slow_from, split
 from .spans import Call, ReportedSpan
 
 LISTED = 100
@@ -55,9 +55,9 @@ class TempoReader:
         self._first_api = False
         self.name = client.name
 
-    async def read(self, start: float, end: float) -> Reading:
+    async def read(self, start: float, end: float) -> SampledSpans:
         """Read failed, slow and other traces from the incident period, and normal traces from before it."""
-        reading = Reading()
+        reading = SampledSpans()
         before, trouble = split(start, end)
         usual, failing, recent = await self._searches(reading, (before, ""), (trouble, "status = error"), (trouble, ""))
         slow_ms = slow_from(each.duration_ms for each in usual)
@@ -69,9 +69,9 @@ class TempoReader:
         await self._fetch(reading, [each for each in chain(*zip_longest(*kinds)) if each is not None])
         return reading
 
-    async def sample(self, start: float, end: float) -> Reading:
+    async def sample(self, start: float, end: float) -> SampledSpans:
         """Read a sample of traces, preferring those with different root spans."""
-        reading = Reading()
+        reading = SampledSpans()
         (found,) = await self._searches(reading, (Period(start, end), ""))
         alike: dict[tuple[str, str], list[_Listed]] = {}
         for each in found:
@@ -84,14 +84,14 @@ class TempoReader:
         """Return no calls, because Tempo has no dependency list. Tempo writes its service graph to Prometheus."""
         return ()
 
-    async def look(self, end: float) -> Reading:
+    async def look(self, end: float) -> SampledSpans:
         """Test the connection by finding and fetching one recent trace."""
-        reading = Reading()
+        reading = SampledSpans()
         for found in await reading.ask([self._search(Period(end - LOOKED_SECONDS, end), "", 1)]):
             await self._fetch(reading, found[:1])
         return reading
 
-    async def _searches(self, reading: Reading, *asked: tuple[Period, str]) -> list[Sequence[_Listed]]:
+    async def _searches(self, reading: SampledSpans, *asked: tuple[Period, str]) -> list[Sequence[_Listed]]:
         """Return the distinct matching traces for each (period, condition) pair, in time order."""
 
         async def part(number: int, period: Period, condition: str) -> tuple[int, Sequence[_Listed]]:
@@ -116,7 +116,7 @@ class TempoReader:
         }
         return (await self._client.get(_Found, "/api/search", asked)).traces
 
-    async def _fetch(self, reading: Reading, listed: Sequence[_Listed]) -> None:
+    async def _fetch(self, reading: SampledSpans, listed: Sequence[_Listed]) -> None:
         traces = {each.trace_id: each for each in listed}
         answers = await reading.ask(self._trace(each) for each in traces.values())
         # The second API answers with status 200 and no spans for a trace that it does not find.

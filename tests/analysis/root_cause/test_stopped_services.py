@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from incident_commander.analysis.root_cause.ranking import Ranking, rank_causes
-from incident_commander.analysis.root_cause.reading import Reading
+from incident_commander.analysis.root_cause.reading import IncidentReading
 from incident_commander.analysis.root_cause.stopped_services import stopped_service
 from incident_commander.domain.telemetry import MetricSeries
 
@@ -51,24 +51,24 @@ def test_fewer_instances_are_not_none() -> None:
     fewer = np.full(N, 3.0)
     fewer[-20:] = 1.0
     given = observe([series("orders", "instances", "count", fewer), errors("edge", 20)])
-    assert tuple(stopped_service(Reading(given))) == ()
+    assert tuple(stopped_service(IncidentReading(given))) == ()
 
 
 def test_a_service_that_never_ran_did_not_stop() -> None:
     given = observe([running("orders", N), errors("edge", 20)])
-    assert tuple(stopped_service(Reading(given))) == ()
+    assert tuple(stopped_service(IncidentReading(given))) == ()
 
 
 @pytest.mark.parametrize(("samples", "down"), [(1, False), (3, False), (8, True)])
 def test_a_release_may_leave_a_service_without_instances_for_a_minute(samples: int, down: bool) -> None:
     live = deploy("orders", N - samples, "orders 2.0 is live")
     given = observe([running("orders", samples, before=1.0), errors("edge", samples)], (live,))
-    assert bool(tuple(stopped_service(Reading(given)))) is down
+    assert bool(tuple(stopped_service(IncidentReading(given)))) is down
 
 
 def test_a_service_that_nobody_misses_is_no_cause() -> None:
     given = observe([running("orders-db", 40), errors("orders", 0)])
-    assert tuple(stopped_service(Reading(given))) == ()
+    assert tuple(stopped_service(IncidentReading(given))) == ()
 
 
 def test_a_service_of_which_nothing_is_measured_any_more_is_down_where_its_callers_fail() -> None:
@@ -78,4 +78,4 @@ def test_a_service_of_which_nothing_is_measured_any_more_is_down_where_its_calle
     ]
     assert leading(ranked(*ended(own, 20), errors("orders", 20))) == ("orders-db", "service_down")
     quiet = observe([*ended(own, 20), errors("orders", 0)])
-    assert tuple(stopped_service(Reading(quiet))) == ()
+    assert tuple(stopped_service(IncidentReading(quiet))) == ()

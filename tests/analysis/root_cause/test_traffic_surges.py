@@ -12,7 +12,7 @@ from incident_commander.analysis.call_graph import call_graph
 from incident_commander.analysis.clues import Passing
 from incident_commander.analysis.root_cause.entry_points import behind, edges
 from incident_commander.analysis.root_cause.leads import leads_in
-from incident_commander.analysis.root_cause.reading import Reading
+from incident_commander.analysis.root_cause.reading import IncidentReading
 from incident_commander.analysis.root_cause.traffic_surges import (
     passing_crowd,
     passing_job,
@@ -48,7 +48,7 @@ def crowd(minutes: float, others: float = 1.0) -> list[MetricSeries]:
 
 
 def passing(observations: Observations) -> dict[ServiceName, float]:
-    return by_service(tuple(passing_crowd(Reading(observations))))
+    return by_service(tuple(passing_crowd(IncidentReading(observations))))
 
 
 def by_service(several: tuple[Passing, ...]) -> dict[ServiceName, float]:
@@ -100,7 +100,7 @@ def sessions(minutes: float, *more: MetricSeries) -> Observations:
 
 
 def jobs(observations: Observations) -> dict[ServiceName, float]:
-    return by_service(tuple(passing_job(Reading(observations))))
+    return by_service(tuple(passing_job(IncidentReading(observations))))
 
 
 CALM_POOL = series("orders", "connection_pool_utilization", "percent", level(30, N, 7))

@@ -10,8 +10,8 @@ import pytest
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Incomplete, MetricSeries, Window
 from incident_commander.telemetry.datadog import DatadogAt, DatadogSource
-from incident_commander.telemetry.datadog.client import Answer, Group
-from incident_commander.telemetry.datadog.readings import Reading
+from incident_commander.telemetry.datadog.client import Group, QueriedSeries
+from incident_commander.telemetry.datadog.readings import MetricDefinition
 from incident_commander.telemetry.datadog.series import by_service
 
 from ..json_server import JsonServer, Reply
@@ -129,9 +129,9 @@ async def test_samples_have_the_end_of_their_interval_and_missing_ones_are_left_
 
 @pytest.mark.parametrize(("minutes", "reach"), [((0, 40), 60), ((0, 7, 31), 60), (range(0, 45, 5), 300)])
 def test_intervals_without_data_do_not_move_the_samples(minutes: list[int], reach: float) -> None:
-    reading = Reading(metric="queue_depth", unit="count", by="max", name="waiting")
+    reading = MetricDefinition(metric="queue_depth", unit="count", by="max", name="waiting")
     times = 60.0 * np.array(minutes)
-    answer = Answer(times, (Group(0, {"service": "mail"}, np.ones(times.size)),))
+    answer = QueriedSeries(times, (Group(0, {"service": "mail"}, np.ones(times.size)),))
     ends, _, interval = by_service([reading], answer, 60)["mail"]
     assert (ends.tolist(), interval) == ((times + reach).tolist(), reach)
 

@@ -195,7 +195,7 @@ async def test_requests_end_when_the_time_for_reading_is_over() -> None:
     async def never() -> None:
         await asyncio.Future()
 
-    reading = sampling.Reading(until=time.monotonic())
+    reading = sampling.SampledSpans(until=time.monotonic())
     assert await reading.ask([never(), never()]) == []
     assert reading.late == 2
 

@@ -9,7 +9,7 @@ from ...anomalies.metric_kinds import milliseconds
 from ...clues import SUPPORTING, Clue
 from ...words import amount
 from ..candidates import Candidate
-from ..reading import Reading
+from ..reading import IncidentReading
 from ..weighing import CauseContext, rule
 from .topology import graph_certainty, reached_by
 
@@ -73,7 +73,7 @@ def too_small(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
             )
 
 
-def _added_ms(service: ServiceName, reading: Reading) -> float:
+def _added_ms(service: ServiceName, reading: IncidentReading) -> float:
     slow = (d for d in reading.bad if d.series.service == service and d.meaning.kind == "latency")
     return max(
         (milliseconds(d.excursion.extreme - d.excursion.baseline, d.series.unit) or 0.0 for d in slow), default=0.0

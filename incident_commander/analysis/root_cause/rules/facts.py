@@ -10,7 +10,7 @@ from ...cluster.finding import PROBABLE
 from ...facts import Fact, form_of
 from ...words import quoted
 from ..candidates import Candidate
-from ..reading import LONGEST_WAIT_SECONDS, Reading
+from ..reading import LONGEST_WAIT_SECONDS, IncidentReading
 from ..registry import shared_lead_rule
 from ..weighing import CauseContext, rule
 
@@ -23,7 +23,7 @@ _OF_EFFECT = 0.6
 
 
 @shared_lead_rule
-def stated_fault(reading: Reading) -> Iterator[Lead]:
+def stated_fault(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest, for each component, the kind of fault that its clearest fact states."""
     for fact in {each.about: each for each in reversed(reading.facts) if each.form != "demand"}.values():
         if fact.strength >= 0.25 and form_of(fact.form).tells >= 0.4 and not fact.is_vague:
@@ -113,11 +113,11 @@ def _news(service: ServiceName, context: CauseContext) -> float:
     return SUPPORTING if is_seen_by_callers and service not in context.origin else 0.0
 
 
-def _has_defect(reading: Reading) -> bool:
+def _has_defect(reading: IncidentReading) -> bool:
     return any(cause.explains_alert is not False and cause.finding.certainty >= PROBABLE for cause in reading.defects)
 
 
-def _status_pages(fact: Fact, reading: Reading) -> Iterator[Clue]:
+def _status_pages(fact: Fact, reading: IncidentReading) -> Iterator[Clue]:
     """Cite the status page of a provider that a fact names."""
     for each in reading.observations.providers if fact.form in ("provider", "rate_limited") else ():
         names = (each.provider, *(endpoint.split("/")[0] for endpoint in each.endpoints))

@@ -8,7 +8,7 @@ from ....domain.texts.wording import listed
 from ...clues import SUPPORTING, Clue
 from ..caches import asked_instead
 from ..candidates import LOADS, Candidate
-from ..reading import Reading
+from ..reading import IncidentReading
 from ..weighing import CauseContext, rule
 
 
@@ -134,7 +134,7 @@ def reached_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
     return loaded.union(*map(graph.dependents, loaded))
 
 
-def graph_certainty(reading: Reading) -> float:
+def graph_certainty(reading: IncidentReading) -> float:
     """Return the confidence that a missing edge in the call graph means that one service does not call another.
 
     The value is low for a graph that was discovered or built from traces and logs, because it is never complete.

@@ -161,9 +161,9 @@ class Calls:
             if read.paged:
                 sizes = {"MaxItems": MOST, **({"PageSize": read.page} if read.page else {})}
                 paged = {**asked, "PaginationConfig": sizes}
-                answer = await self._place.read_all(_Answer, service, operation, paged, LISTING_SECONDS)
+                answer = await self._place.read_all(_AnyResponse, service, operation, paged, LISTING_SECONDS)
             else:
-                answer = await self._place.read(_Answer, service, operation, asked)
+                answer = await self._place.read(_AnyResponse, service, operation, asked)
         found: JsonObject = to_jsonable_python(answer.root, bytes_mode="base64")
         return found
 
@@ -189,5 +189,5 @@ def differences(before: JsonValue, after: JsonValue) -> list[Edit]:
     return [Edit(setting=name, before=old.get(name, ""), after=new.get(name, "")) for name in names]
 
 
-class _Answer(RootModel[dict[str, object]]):
+class _AnyResponse(RootModel[dict[str, object]]):
     """Any answer."""
