@@ -1,20 +1,20 @@
 """Defines the contents of a policy file: rules, overall limits, freezes, and maintenance windows."""
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from fnmatch import fnmatchcase
 from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
-from ..domain.base import UtcDatetime, Value
+from ..domain.base import ServiceName, UtcDatetime, Value
 from ..domain.hours import HoursList
 from ..domain.incident import Incident
 from ..domain.plan import Action, ActionName
 from ..domain.policy import Circumstances, Notice, PastAction
-from ..domain.telemetry import Service, ServiceKind
+from ..domain.telemetry import Service, ServiceKind, Topology
 from ..domain.texts.wording import counted, date_time
-from .reach import Reach, reach_of
 
 Decision = Literal["allow", "needs_approval", "deny"]
 
@@ -255,3 +255,35 @@ def _target(action: Action, circumstances: Circumstances) -> Service | None:
     if circumstances.topology is None:
         return None
     return next((each for each in circumstances.topology.services if each.name == action.target), None)
+
+
+@dataclass(frozen=True, slots=True)
+class Reach:
+    """The blast radius of a service: the services that depend on it, directly or indirectly.
+
+    Attributes:
+        dependents: The names of the services that depend on this service.
+        others: The number of other services.
+    """
+
+    dependents: tuple[ServiceName, ...]
+    others: int
+
+    @property
+    def share(self) -> float:
+        """The share of all other services that depend on it, in [0, 1]."""
+        return len(self.dependents) / self.others if self.others else 0.0
+
+
+def reach_of(service: ServiceName, topology: Topology | None) -> Reach | None:
+    """Return the blast radius of a service, or None if the topology is unknown or does not contain the service."""
+    if topology is None or all(each.name != service for each in topology.services):
+        return None
+    found: set[ServiceName] = set()
+    waiting = [service]
+    while waiting:
+        new = set(topology.callers(waiting.pop())) - found - {service}
+        found |= new
+        waiting += sorted(new)
+    known = {each.name for each in topology.services} | found
+    return Reach(tuple(sorted(found)), len(known) - 1)

@@ -12,7 +12,7 @@ from ..business.response_times import load_response_times
 from ..domain.base import Value
 from ..domain.plan import Action
 from ..domain.telemetry import Window
-from .action_names import names_action
+from ..domain.texts.wording import action_text, words
 from .episodes import Episode
 from .outcomes import NOBODY, EpisodeOutcome, matched
 
@@ -20,6 +20,7 @@ YesOrNo = Literal["yes", "no", "not known"]
 Naming = Literal["right", "right service", "wrong", "not known"]
 
 _DRAWS = 2000
+_RELEASED_VERBS = {"redrive": "Redrive the dead letters of", "pause": "Pause what starts work at"}
 
 
 class Range(Value):
@@ -229,3 +230,17 @@ def _saving(rows: Sequence[Row]) -> Saving | None:
 
 def _same(one: str, other: str) -> bool:
     return one.casefold() == other.casefold()
+
+
+def names_action(written: str, action: Action) -> bool:
+    """Return whether the text describes the action, in either the current wording or that of an earlier version."""
+    return written.casefold() in (action_text(action).casefold(), _released_text(action).casefold())
+
+
+def _released_text(action: Action) -> str:
+    given = ", ".join(f"{words(key)} {value}" for key, value in sorted(action.arguments.items()) if key != "direction")
+    direction = {key: value for key, value in action.arguments.items() if key == "direction"}
+    start = action_text(action.updated({"arguments": direction}))
+    if action.name in _RELEASED_VERBS:
+        start = f"{_RELEASED_VERBS[action.name]} {action.target}"
+    return f"{start} ({given})" if given else start

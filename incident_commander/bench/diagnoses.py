@@ -22,7 +22,7 @@ from ..sandbox.scenarios import Episode, draw, load_scenarios, scenario_named
 from ..sandbox.topology import load_company
 from . import variations
 from .figures import seeds_tried, table
-from .scenarios import OUTCOMES, Outcome, VerdictCount
+from .scenarios import OUTCOMES, CauseSummary, Outcome, VerdictCount, cause_columns
 
 _PATIENCE_SECONDS = 3 * 3600.0
 """How long to wait for an alarm, in simulated seconds. No alarm fires later than this."""
@@ -65,15 +65,9 @@ class Diagnosed(Value):
         return self.right and (self.service is None or self.fault == self.expected_fault)
 
 
-class DiagnosisSummary(Value):
-    """A summary of the runs of one scenario, or of all scenarios."""
+class DiagnosisSummary(CauseSummary):
+    """A summary of the runs of one scenario, or of all scenarios, with the median duration of a diagnosis."""
 
-    scenario: str
-    runs: int
-    right_service: float
-    right_service_and_fault: float
-    verdicts: dict[Outcome, VerdictCount]
-    confirmed_wrongly: int
     median_seconds: float
 
 
@@ -160,19 +154,8 @@ def summarise(runs: Sequence[Diagnosed], seeds: int, first_seed: int, without: S
 
 def diagnoses_table(scores: DiagnosisScores) -> str:
     """Format the scores as text, with a line for each scenario, a total, and a line for each wrong diagnosis."""
-    head = ("scenario", "runs", "service", "and kind", *OUTCOMES[:-1], "quiet", "CONFIRMED WRONGLY", "median")
-    rows = [
-        (
-            each.scenario,
-            str(each.runs),
-            f"{each.right_service:.0%}",
-            f"{each.right_service_and_fault:.0%}",
-            *(str(each.verdicts[outcome]) for outcome in OUTCOMES),
-            str(each.confirmed_wrongly),
-            f"{each.median_seconds:.2f} s",
-        )
-        for each in (*scores.scenarios, scores.overall)
-    ]
+    head = (*cause_columns(), "median")
+    rows = [(*each.cells(), f"{each.median_seconds:.2f} s") for each in (*scores.scenarios, scores.overall)]
     wrong = [
         f"  {run.scenario} seed {run.seed} ({run.variant}): {run.verdict} {_named(run.service, run.fault)}, "
         f"rightly {_named(run.expected_service, run.expected_fault)}"

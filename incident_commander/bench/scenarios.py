@@ -57,16 +57,41 @@ class VerdictCount(Value):
         return f"{self.right} + {self.wrong}"
 
 
-class Summary(Value):
-    """A summary of the runs of one scenario, or of all scenarios.
+class CauseSummary(Value):
+    """How often the diagnosis was right in the runs of one scenario, or of all scenarios.
+
+    Attributes:
+        right_service: Share of all runs that blame the service at fault, or correctly blame no service.
+        right_service_and_fault: Share of all runs in which the kind of fault is right too.
+        verdicts: The counts for each verdict, with `none` for the runs without an incident.
+        confirmed_wrongly: Runs in which a wrong cause was confirmed. This is the worst kind of answer.
+    """
+
+    scenario: str
+    runs: int
+    right_service: float
+    right_service_and_fault: float
+    verdicts: dict[Outcome, VerdictCount]
+    confirmed_wrongly: int
+
+    def cells(self, *middle: str) -> tuple[str, ...]:
+        """Return a row for the columns of `cause_columns`."""
+        shares = f"{self.right_service:.0%}", f"{self.right_service_and_fault:.0%}"
+        counts = (str(self.verdicts.get(verdict, VerdictCount())) for verdict in OUTCOMES)
+        return self.scenario, str(self.runs), *shares, *middle, *counts, str(self.confirmed_wrongly)
+
+
+def cause_columns(*middle: str) -> tuple[str, ...]:
+    """Return the headings of a table of diagnoses, with further headings before the verdicts."""
+    return "scenario", "runs", "service", "and kind", *middle, *OUTCOMES[:-1], "quiet", "CONFIRMED WRONGLY"
+
+
+class Summary(CauseSummary):
+    """A summary of the diagnoses and actions in the runs of one scenario, or of all scenarios.
 
     Attributes:
         with_fault: Number of runs with a fault; `right_cause` is a share of these.
-        right_service: Share of all runs that blame the service at fault, or correctly blame no service.
-        right_service_and_fault: Share of all runs in which the kind of fault is right too.
         right_cause: How often the blamed service is the one at fault.
-        verdicts: The counts for each verdict, with `none` for the runs without an incident.
-        confirmed_wrongly: Runs in which a wrong cause was confirmed. This is the worst kind of answer.
         acceptable_plan: How often the plan was acceptable. A plan is acceptable if its action fixes the fault. Doing
             nothing is acceptable if no action fixes the fault.
         acted_wrongly: Runs in which an unacceptable action was executed.
@@ -77,14 +102,8 @@ class Summary(Value):
         p95_wall_seconds: The 95th percentile of the wall-clock duration of a run.
     """
 
-    scenario: str
-    runs: int
     with_fault: int
-    right_service: float
-    right_service_and_fault: float
     right_cause: Share
-    verdicts: dict[Outcome, VerdictCount]
-    confirmed_wrongly: int
     acceptable_plan: Share
     acted_wrongly: int
     named_without_fault: int
@@ -152,24 +171,8 @@ def scores_table(scores: ScenarioScores) -> str:
 
 
 def _causes_table(summaries: Sequence[Summary]) -> str:
-    head = (
-        "scenario", "runs", "service", "and kind", "with fault", "random", "oldest", *OUTCOMES[:-1], "quiet",
-        "CONFIRMED WRONGLY", "named w/o fault",
-    )  # fmt: skip
-    rows = [
-        (
-            each.scenario,
-            str(each.runs),
-            f"{each.right_service:.0%}",
-            f"{each.right_service_and_fault:.0%}",
-            *_shares(each.right_cause),
-            *(str(each.verdicts.get(verdict, VerdictCount())) for verdict in OUTCOMES),
-            str(each.confirmed_wrongly),
-            str(each.named_without_fault),
-        )
-        for each in summaries
-    ]
-    return table(head, rows)
+    head = (*cause_columns("with fault", "random", "oldest"), "named w/o fault")
+    return table(head, [(*each.cells(*_shares(each.right_cause)), str(each.named_without_fault)) for each in summaries])
 
 
 def _deeds_table(summaries: Sequence[Summary]) -> str:

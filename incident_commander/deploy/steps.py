@@ -14,10 +14,14 @@ from .regions import GLOBAL_REGION
 from .smoke import smoke_tests
 from .stages import COST_TAG, Stage
 from .synthesis import Template
-from .unused_redis import ADVICE, with_deployed_redis
 
 Show = Callable[[str], None]
 Templates = Mapping[str, Template]
+_REDIS_ADVICE = (
+    "This stage has an ElastiCache cluster that the tasks do not use. It costs about 12 USD a month for each node, "
+    "which the estimate leaves out. To delete it, deploy with --remove-redis."
+)
+_REDIS_PREFIXES = {"Resources": "Redis", "Outputs": "ExportsOutputRefRedis"}
 
 
 async def plan(aws: Aws, stage: Stage, templates: Templates, show: Show, *, remove_redis: bool = False) -> None:
@@ -42,7 +46,7 @@ async def plan(aws: Aws, stage: Stage, templates: Templates, show: Show, *, remo
         lines = changes(deployed.get(name, {}), template)
         show("\n  ".join([f"{name}: {len(lines) or 'no'} change(s)", *lines]))
     if wanted != templates:
-        show(ADVICE)
+        show(_REDIS_ADVICE)
 
 
 async def apply(
@@ -117,3 +121,15 @@ async def _require_image(aws: Aws, stage: Stage) -> None:
 
 class _Images(Camel):
     image_details: tuple[object, ...] = ()
+
+
+def with_deployed_redis(template: Template, deployed: Template) -> Template:
+    """Return the data stack's template with the deployed cluster's resources and exports added unchanged.
+
+    This preserves an existing stage's unused ElastiCache cluster until the stage is deployed with `--remove-redis`.
+    """
+    return template | {
+        section: template[section]
+        | {name: each for name, each in deployed.get(section, {}).items() if name.startswith(prefix)}
+        for section, prefix in _REDIS_PREFIXES.items()
+    }

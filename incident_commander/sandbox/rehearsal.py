@@ -1,8 +1,7 @@
 """Runs a simulation without a database or clock, for benchmarks and tests of the agents."""
 
-from datetime import datetime, timedelta
+from datetime import datetime
 
-from ..domain.plan import Action
 from ..domain.provenance import Provenance
 from ..domain.telemetry import LogRecord, Observations, Span, Window
 from .alarm_signals import alarm_signal
@@ -49,20 +48,3 @@ def observe(
         provenance=SIMULATED,
         alerts=tuple(sorted(firing, key=lambda each: (each.fired_at, each.name, each.service))),
     )
-
-
-def observe_at(scenario: str, seed: int, seconds: float, history_seconds: float = 3600.0) -> Observations:
-    """Return the observations `seconds` after the simulation began, assuming that no action is taken."""
-    world = build_world(scenario, seed)
-    world.advance(seconds)
-    end = world.moment(seconds)
-    return observe(world, Window(start=end - timedelta(seconds=history_seconds), end=end))
-
-
-def act(world: World, action: Action) -> None:
-    """Apply an action now.
-
-    Raises:
-        Impossible: the simulation refuses it.
-    """
-    world.accept(action, world.seconds)

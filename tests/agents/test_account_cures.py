@@ -88,7 +88,7 @@ def incident(monkeypatch):
         cause = Hypothesis(rank=1, service=found.service, fault=found.fault, probability=0.95, defect=found)
         confirmed = Diagnosis(verdict="confirmed", hypotheses=(cause,))
         findings = diagnosis.DiagnosisFindings(diagnosis=confirmed, nothing=0.0, evidence=(), confidence=0.95)
-        monkeypatch.setattr(cures, "Reading", lambda _: seen)
+        monkeypatch.setattr(cures, "IncidentReading", lambda _: seen)
         monkeypatch.setattr(diagnosis, "examine", lambda _: findings)
         case = case_of(observations(*metrics, resources=resources))
         case = replace(case, incident=case.incident.updated({"services": (alerting,)}))

@@ -2,7 +2,7 @@
 
 import pytest
 
-from incident_commander.backtest.action_names import names_action
+from incident_commander.backtest.report import names_action
 from incident_commander.domain.plan import Action
 
 

@@ -1,5 +1,6 @@
 """A world is a pure function of its scenario, seed and received actions."""
 
+from datetime import timedelta
 from typing import get_args
 
 import numpy as np
@@ -9,13 +10,22 @@ from hypothesis import strategies as st
 
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.plan import Action, ActionName, Argument
-from incident_commander.sandbox.rehearsal import build_world, observe_at
+from incident_commander.domain.telemetry import Observations, Window
+from incident_commander.sandbox.rehearsal import build_world, observe
 from incident_commander.sandbox.remedies import Impossible
 from incident_commander.sandbox.scenarios import load_scenarios
 from incident_commander.sandbox.volumes import LARGEST_VOLUME
 from incident_commander.sandbox.world import World
 
 NAMES = [scenario.name for scenario in load_scenarios()]
+
+
+def observe_at(scenario: str, seed: int, seconds: float, history_seconds: float = 3600.0) -> Observations:
+    """Return the observations `seconds` after the simulation began, assuming that no action is taken."""
+    world = build_world(scenario, seed)
+    world.advance(seconds)
+    end = world.moment(seconds)
+    return observe(world, Window(start=end - timedelta(seconds=history_seconds), end=end))
 
 
 def same(one: World, other: World) -> bool:

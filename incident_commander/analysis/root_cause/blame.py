@@ -13,14 +13,14 @@ of an excess shrinks as it passes from callee to caller. An intermediate service
 excess does not block the walk.
 """
 
+import re
 from collections import defaultdict
-from collections.abc import Container, Mapping
+from collections.abc import Container, Iterable, Mapping
 
 import numpy as np
 
 from ..call_graph import reached_from
 from .excess_errors import Excess
-from .service_views import resources_of
 
 _MOVES_ON = 0.98
 """The probability that the walk moves on from a service whose excess is fully explained by its callees.
@@ -39,6 +39,8 @@ This applies even if the excess is small compared with that of the caller.
 """
 
 Calls = Mapping[str, frozenset[str]]
+_RESOURCE = re.compile(r"^(?P<name>.+)_AWS::\w+::\w+$")
+_CLIENT = "_client"
 
 
 def blame_of(calls: Calls, target: str, nodes: tuple[str, ...], excess: Excess) -> dict[str, float]:
@@ -112,3 +114,20 @@ def _accident(excess: Excess, callee: int, times: float) -> float:
     """Return the probability that a callee's excess is a coincidence and that its caller is at fault."""
     deviation = max(float(excess.deviation[callee]), 1e-9)
     return min(1.0, max(times / excess.times(callee), (_SURE_ERRORS / deviation) ** 2))
+
+
+def resources_of(nodes: Iterable[str]) -> dict[str, str]:
+    """Map each node that is an alias of a resource to that resource.
+
+    AWS X-Ray shows a service as several nodes (X-Ray developer guide, "Viewing and filtering the trace map" and "Lambda
+    and X-Ray"). `NAME_client` represents its external callers, an untyped `NAME` represents the data that the service's
+    own code reported, and `NAME_AWS::<product>::<resource>` is the resource that runs it. Other nodes are omitted, as
+    are nodes whose name matches several resources.
+    """
+    listed = sorted(set(nodes))
+    resources: dict[str, list[str]] = {}
+    for node in listed:
+        if (match := _RESOURCE.match(node)) is not None:
+            resources.setdefault(match["name"], []).append(node)
+    views = {node: resources.get(node.removesuffix(_CLIENT), []) for node in listed}
+    return {node: found[0] for node, found in views.items() if len(found) == 1 and found[0] != node}

@@ -1,15 +1,19 @@
 """Finds labelled sets of incidents. A set is recognised by its layout, and nothing is read until it is used."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from ...sandbox.scenarios import draw, load_scenarios
+from ...sandbox.topology import load_company
+from ..diagnoses import at_first_alarm
 from ..reading import BadData
 from .folders import ARCHIVE, TRUTH, folder_cases, holds_cases, packed_cases
 from .labelled import LabelledCase, LabelledSet
 from .petshop import holds_petshop, petshop_cases
-from .practice import practice_cases
+from .rewording import reworded
 
 __all__ = ["PRACTICE", "RECORDINGS", "LabelledCase", "LabelledSet", "find_sets", "sets_in"]
 
@@ -81,3 +85,23 @@ def _as_set(path: Path) -> LabelledSet | None:
     if holds_petshop(path):
         return LabelledSet(name, partial(petshop_cases, name, path))
     return None
+
+
+def practice_cases(set_name: str, seeds: Iterable[int]) -> Iterator[LabelledCase]:
+    """Yield a case with reworded log lines for every scenario and seed, at its first alarm. Skip those without one."""
+    for seed in seeds:
+        for scenario in load_scenarios():
+            episode = draw(load_company(), scenario, seed)
+            if (question := at_first_alarm(episode)) is None:
+                continue
+            seen = question.observations
+            yield LabelledCase(
+                set=set_name,
+                name=f"{scenario.name}-{seed}",
+                observations=replace(seen, logs=reworded(seen.logs, seed)),
+                alerting=question.alerting,
+                impact=question.impact,
+                service=episode.service,
+                kinds=() if episode.fault is None else (episode.fault,),
+                group=scenario.name,
+            )

@@ -39,7 +39,6 @@ from .discovery import CloudWatchDiscovery
 from .inventory import InventoryCache
 from .listing import Lister
 from .logs import CloudWatchLogs
-from .named import with_names
 from .names import Names
 from .naming import Stated
 from .pacing import Pacer
@@ -48,7 +47,7 @@ from .rds import RdsFindings
 from .readings import load_readings
 from .scan.scanning import AwsScan
 from .state.reading import AwsState
-from .topology import AwsTopology
+from .topology import AwsTopology, with_names
 from .xray import ServiceGraph, XRayTraces
 
 T = TypeVar("T")

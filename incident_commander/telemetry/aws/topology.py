@@ -7,9 +7,10 @@ from ...domain.account import AccountState, Resource
 from ...domain.account_fields import canonical
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Inference, Service, ServiceKind, Topology
+from ...domain.telemetry import AccountNames, Inference, Service, ServiceKind, Topology
 from ..ttl_cache import TtlCache
 from .inventory import KNOWN_SECONDS, InventoryCache
+from .names import Names
 from .place import Place
 from .state.kinds import kinds
 from .xray import ServiceGraph
@@ -111,3 +112,22 @@ def _allowed(state: AccountState) -> Iterator[Inference]:
             if len(callers := state.users(peer)) == 1:
                 reason = f"The security group of {users[0]} admits the one of {callers[0]}."
                 yield Inference(service=callers[0], about="call", value=users[0], reason=reason)
+
+
+def with_names(topology: Topology, names: Names) -> Topology:
+    """Return an account's topology with the groups of its services and the names that its alarms need."""
+    if names.place is None:
+        return topology
+    known = (*names.renamed, *names.given, *names.logical, *names.stand_for, *names.services)
+    in_clusters = (key.partition("/")[2] for key in names.services if "/" in key)
+    account = AccountNames(
+        account=names.place[0],
+        region=names.place[1],
+        services=tuple(dict.fromkeys(names.services.values())),
+        resources=tuple({own: names.of(own) for own in (*known, *in_clusters)}.items()),
+    )
+    services = (
+        each.updated({"groups": (names.groups[each.name],)}) if each.name in names.groups else each
+        for each in topology.services
+    )
+    return topology.updated({"services": tuple(services), "accounts": (account,)})

@@ -12,14 +12,17 @@ from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
+from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
 from ...domain.texts.messages import some_of
+from ..case_folder.fields import Fields, moment
+from ..case_folder.log_levels import stated_level
 from ..json_api import ApiError
+from ..log_line import read_line
 from ..log_words import PATTERN
 from ..ttl_cache import TtlCache
 from .client import LokiClient, Stream
-from .lines import DETECTED, read_stream
 from .services import LokiServices, StreamGroup
 
 PARTS = 6
@@ -48,6 +51,8 @@ AGAIN_SECONDS = 12.0
 _LOUD = 0.2
 _NAMED = 3
 _SECONDS = 60
+DETECTED = "detected_level"
+"""The label in which Loki 3 stores a line's detected log level if the sender does not provide a level."""
 _LEVELS = ("level", "severity", "severity_text", DETECTED)
 _BAD = "(?i)(warn|err|crit|fatal|panic|severe|alert|emerg).*"
 _BY_LEVEL = "| " + " or ".join(f"{name}=~`{_BAD}`" for name in _LEVELS)
@@ -262,3 +267,14 @@ def _sizes(group: StreamGroup, streams: Sequence[Stream]) -> Counter[str]:
 
 def _gap(reason: str, remedy: str) -> Gap:
     return Gap(signal="logs", reason=reason, remedy=remedy)
+
+
+def read_stream(stream: Stream, service: ServiceName, source: str) -> Iterator[LogRecord]:
+    """Yield the log records of a stream, skipping lines without a valid time."""
+    labels: Fields = dict(stream.labels)
+    detected = labels.pop(DETECTED, None)
+    if detected and stated_level(labels) is None:
+        labels["severity_text"] = detected
+    for written, line in stream.values:
+        if (at := moment(written)) is not None:
+            yield read_line(line, at, service, source, labels)

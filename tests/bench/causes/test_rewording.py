@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.bench.causes.practice import practice_cases
 from incident_commander.bench.causes.rewording import load_sentences, reworded
+from incident_commander.bench.causes.sets import practice_cases
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import LogRecord
 from incident_commander.sandbox.signals import logs, trail

@@ -34,6 +34,7 @@ def plain(value: object) -> object:
 
 
 def assert_same(one: Observations, other: Observations) -> None:
+    assert one.metrics or one.logs
     assert plain(one) == plain(other)
 
 
@@ -42,6 +43,7 @@ def test_a_case_is_read_back_as_it_was(tmp_path: Path) -> None:
     write_case(tmp_path / "other", case)
     again = read_case(tmp_path / "other")
     assert again.alert == case.alert
+    assert all((again.observations.metrics, again.observations.logs, again.observations.changes))
     assert_same(case.observations, again.observations)
 
 

@@ -220,7 +220,9 @@ async def test_every_series_says_who_answered(server: tuple[Past, str]) -> None:
 async def test_a_window_has_a_bounded_number_of_points_inside_it(server: tuple[Past, str]) -> None:
     past, url = server
     window = past.window
-    for series in await read(url, window, "client"):
+    found = await read(url, window, "client")
+    assert found
+    for series in found:
         assert window.start.timestamp() <= series.timestamps[0]
         assert series.timestamps[-1] < window.end.timestamp()
         assert series.values.size <= 240
@@ -230,6 +232,7 @@ async def test_a_window_has_a_bounded_number_of_points_inside_it(server: tuple[P
 async def test_the_same_window_read_twice_has_the_same_samples(server: tuple[Past, str]) -> None:
     past, url = server
     first, second = await read(url, past.window, "client"), await read(url, past.window, "client")
+    assert first
     assert [(s.service, s.metric, s.values.tolist()) for s in first] == [
         (s.service, s.metric, s.values.tolist()) for s in second
     ]

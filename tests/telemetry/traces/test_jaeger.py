@@ -10,13 +10,13 @@ from pathlib import Path
 import pytest
 
 from incident_commander.analysis.root_cause.request_changes import request_changes
-from incident_commander.analysis.root_cause.trace_signs import error_origins
 from incident_commander.domain.telemetry import Window
 from incident_commander.telemetry.traces import ServerAt, TracesSource
 from incident_commander.telemetry.traces.access import client_of
 from incident_commander.telemetry.traces.jaeger import JaegerReader
 
 from ..recorded import replaying
+from .origins import error_origins
 
 RECORDING = Path(__file__).with_name("jaeger.json.gz")
 NOW = datetime(2026, 5, 1, 12, tzinfo=UTC)

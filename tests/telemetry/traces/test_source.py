@@ -7,12 +7,12 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.analysis.root_cause.request_changes import request_changes
-from incident_commander.analysis.root_cause.trace_signs import error_origins
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Incomplete, Span, Window
 from incident_commander.telemetry.traces import ServerAt, TracesSource, jaeger_source, tempo_source
 
 from ..json_server import JsonServer, Reply, Request, json_server
+from .origins import error_origins
 from .shop import Made, hour, jaeger, tempo
 
 TROUBLE_SECONDS = 300

@@ -1,10 +1,7 @@
 """Uses spans to find the services in which errors begin."""
 
-from ...domain.base import ServiceName
-from ...domain.telemetry import Span
 
-
-def error_origins(spans: tuple[Span, ...], split: float) -> dict[ServiceName, float]:
+def error_origins(spans, split):
     """Return each service's share of the spans that failed since `split` without having a failed child span."""
     failed = [span for span in spans if span.error and span.start.timestamp() >= split]
     parents = {(span.trace_id, span.parent_id) for span in failed}
