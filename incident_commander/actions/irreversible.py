@@ -35,11 +35,9 @@ class PersonForIrreversible:
 
     @property
     def wrapped(self) -> Policy:
-        """The underlying policy."""
         return self._policy
 
     def notices(self, now: datetime) -> tuple[Notice, ...]:
-        """Return the notices of the wrapped policy."""
         return self._policy.notices(now)
 
     def authorise(self, incident: Incident, plan: Plan, circumstances: Circumstances) -> Authorisation:

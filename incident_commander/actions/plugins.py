@@ -75,11 +75,9 @@ class PluginExecutor(JournalExecutor):
         return (action.name, action.target) in self._connected.offers
 
     def owns(self, resource: str) -> bool:
-        """See JournalExecutor."""
         return resource.startswith(self._prefix)
 
     def irreversible(self, action: Action) -> bool:
-        """See JournalExecutor."""
         self._require(action)
         return not self._catalogue[action.name].reversible
 

@@ -148,7 +148,6 @@ class DenyAll:
 
 
 def strictest_of(decisions: Iterable[Decision]) -> Decision:
-    """Return the strictest of the given decisions."""
     return max(decisions, key=DECISIONS.index)
 
 

@@ -15,11 +15,9 @@ class RoutingExecutor:
     database: Database
 
     def offers(self, action: Action) -> bool:
-        """Return whether any of the executors offers the action."""
         return self._for(action).offers(action)
 
     def irreversible(self, action: Action) -> bool:
-        """See JournalExecutor."""
         return self._for(action).irreversible(action)
 
     async def received(self, idempotency_key: str) -> Receipt | None:
@@ -33,7 +31,6 @@ class RoutingExecutor:
         return await executor.execute(action, idempotency_key)
 
     async def close(self) -> None:
-        """Close all connections."""
         for executor in self.executors:
             await executor.close()
 

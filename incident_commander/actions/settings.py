@@ -53,13 +53,11 @@ class Setting(NamedTuple):
     name: str
 
     def accepts(self, value: str) -> bool:
-        """Return whether the setting can have a value."""
         return re.fullmatch(self.group.settings[self.name], value, re.ASCII) is not None
 
 
 @cache
 def setting_groups() -> dict[str, SettingGroup]:
-    """Return all groups of settings by name."""
     return load_toml(SETTINGS_FILE, RootModel[dict[str, SettingGroup]]).root
 
 

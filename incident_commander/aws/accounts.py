@@ -47,7 +47,6 @@ class Accounts:
         self._proven.add(account)
 
     def close(self) -> None:
-        """Close all clients."""
         for aws in self._known.values():
             aws.close()
         self._known.clear()

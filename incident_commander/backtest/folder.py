@@ -90,7 +90,6 @@ class Folder:
 
     @property
     def url(self) -> str:
-        """The URL of the backtest's database."""
         return f"sqlite:///{self.path.resolve() / 'ledger.db'}"
 
     @contextlib.asynccontextmanager

@@ -64,7 +64,6 @@ class PastClock:
     kind: ClockKind = "wall"
 
     async def now(self) -> datetime:
-        """Return the time that the clock is set to."""
         return self.moment
 
     def translate(self, stamp: datetime) -> datetime:

@@ -52,24 +52,19 @@ class PracticePast:
             self.incidents.append(_lived(Course.start(company, episode), right))
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
-        """Return the simulated metrics in the window."""
         return tuple(series for archive in self._during(window) for series in archive.series(window))
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
-        """Return the simulated log records in the window."""
         return tuple(chain.from_iterable(some for archive in self._during(window) for some in lines(archive, window)))
 
     async def traces(self, window: Window) -> tuple[Span, ...]:
-        """Return the simulated spans in the window."""
         return tuple(chain.from_iterable(some for archive in self._during(window) for some in spans(archive, window)))
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
-        """Return the simulated changes in the window."""
         every = (change for archive in self._during(window) for change in archive.changes)
         return tuple(change for change in every if window.start <= change.at < window.end)
 
     async def topology(self) -> Topology:
-        """Return the topology of the practice company."""
         return load_company().topology()
 
     def _during(self, window: Window) -> Iterator[Archive]:

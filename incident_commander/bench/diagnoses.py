@@ -140,7 +140,6 @@ def at_first_alarm(episode: Episode) -> variations.Question | None:
 
 
 def summarise(runs: Sequence[Diagnosed], seeds: int, first_seed: int, without: Sequence[Signal]) -> DiagnosisScores:
-    """Summarise one or more runs."""
     names = list(dict.fromkeys(run.scenario for run in runs))
     return DiagnosisScores(
         seeds=seeds,

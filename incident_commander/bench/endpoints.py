@@ -146,7 +146,6 @@ class _Signer:
         self._key = rsa.generate_private_key(public_exponent=65537, key_size=2048)
 
     async def certificate(self, url: str) -> bytes:
-        """Return the certificate of the generated key."""
         name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "bench")])
         now = datetime.now(UTC)
         builder = x509.CertificateBuilder().subject_name(name).issuer_name(name).public_key(self._key.public_key())

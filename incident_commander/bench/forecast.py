@@ -141,7 +141,6 @@ def ask(forecaster: Forecaster, case: LimitedSeries) -> list[Asked]:
 
 
 def score_forecasts(asked: Sequence[Sequence[Asked]]) -> ForecastScores:
-    """Score the forecasts of each series."""
     crossing = [each for each in asked if any(one.actual is not None for one in each)]
     others = [each for each in asked if each and all(one.actual is None for one in each)]
     told = [one for each in crossing for one in each if one.warned and one.actual is not None]

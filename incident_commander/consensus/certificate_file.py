@@ -27,7 +27,6 @@ class CertificateFile(Value):
     plan: Plan
 
     def as_json(self) -> str:
-        """Return the content of the certificate file as JSON."""
         return self.model_dump_json(indent=2) + "\n"
 
 

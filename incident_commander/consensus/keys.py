@@ -76,7 +76,6 @@ class Keyring:
         return cls({voter: load_key(source, voter, directory) for voter in VOTERS})
 
     def signer(self, voter: Voter) -> Signer:
-        """Return the signer of this voter's ballots."""
         return self._signers[voter]
 
     @property

@@ -125,7 +125,6 @@ class AiServices:
         return self._reasoner.problems()
 
     def close(self) -> None:
-        """Close the connections."""
         if self._aws is not None:
             self._aws.close()
 

@@ -150,7 +150,6 @@ class RecordedChat:
     model: Chat | None = None
 
     async def context_tokens(self) -> int:
-        """Return the context size in tokens."""
         return await self.answers.limit("context", self.model.context_tokens if self.model else None)
 
     async def turn(self, asked: Asked, request: TurnRequest) -> Answered[Turn]:

@@ -106,7 +106,6 @@ class MeteredChat:
         self._counted: AnswerCache[int] = AnswerCache()
 
     async def context_tokens(self) -> int:
-        """Return the provider's context size in tokens."""
         return await self._provider.context_tokens()
 
     async def turn(self, asked: Asked, request: TurnRequest) -> Answered[Turn]:

@@ -101,7 +101,6 @@ class Alarms:
         return twin
 
     def any_firing(self) -> bool:
-        """Return whether any alarm is firing."""
         return any(self.alarms[i].fired_at is not None for i in self._awake)
 
     def ever_fired(self) -> bool:

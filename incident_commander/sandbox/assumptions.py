@@ -66,7 +66,6 @@ class Assumptions(Value):
     usd_per_stolen_instance_second: Assumed
 
     def action_seconds(self, action: ActionName) -> float:
-        """Return the duration of an action."""
         figure: Assumed = getattr(self, f"{action}_seconds")
         return figure.value
 

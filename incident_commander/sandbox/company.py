@@ -137,7 +137,6 @@ class PracticeCompany:
         self._outcomes: dict[tuple[RunId, int, Escalation | None, tuple[Digest, ...]], RunOutcome] = {}
 
     def scenarios(self) -> tuple[Scenario, ...]:
-        """Return all scenarios."""
         return load_scenarios()
 
     def topology(self) -> Topology:

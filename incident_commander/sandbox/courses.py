@@ -169,7 +169,6 @@ def fared(
 
 
 def cost_usd(course: ShownCourse, interval_seconds: float, figures: Assumptions) -> float:
-    """Return the cost of a course in USD."""
     total = 0.0
     for flow in course.flows:
         price: Assumed = getattr(figures, flow.price)

@@ -15,7 +15,6 @@ class Runs:
         self._database = database
 
     async def add(self, run: PracticeRun) -> None:
-        """Store a new run."""
         async with self._database.write() as unit:
             await unit.practice.add(run)
 

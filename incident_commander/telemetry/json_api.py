@@ -120,7 +120,6 @@ class JsonApi(ABC):
             raise ApiError(reason, self._remedies.url, answer.status) from None
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._http.aclose()
 
     @abstractmethod

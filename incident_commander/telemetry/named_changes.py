@@ -22,7 +22,6 @@ class NamedChanges:
         self._changes, self._accounts, self._skipped = changes, accounts, skipped
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
-        """Return the changes in a window."""
         read = await self._changes.changes(window)
         if not any(each.account for each in read):
             return read

@@ -54,19 +54,15 @@ class PluginSource:
         return hasattr(self._plugin.value, method)
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
-        """Return the plugin's metric series for a window."""
         return await self._items("metrics", MetricSeries, window)
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
-        """Return the plugin's log records for a window."""
         return await self._items("logs", LogRecord, window)
 
     async def traces(self, window: Window) -> tuple[Span, ...]:
-        """Return the plugin's spans for a window."""
         return await self._items("traces", Span, window)
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
-        """Return the plugin's changes for a window."""
         return await self._items("changes", Change, window)
 
     async def topology(self) -> Topology:

@@ -67,7 +67,6 @@ class LastSeen:
 
     @property
     def state(self) -> SourceState:
-        """The last known state."""
         return self._state
 
     def note(self, state: State, detail: str) -> SourceState:

@@ -128,7 +128,6 @@ class Sources:
         await asyncio.gather(*(source.refresh() for source in self.aws))
 
     async def close(self) -> None:
-        """Close all connections."""
         for source in self.every:
             await source.close()
 

@@ -60,7 +60,6 @@ class AwsExecutor(JournalExecutor):
         return bool(self._resources.for_action(action))
 
     def owns(self, resource: str) -> bool:
-        """See JournalExecutor."""
         return not resource.startswith(("kubernetes ", "plugin "))
 
     def irreversible(self, action: Action) -> bool:
@@ -77,7 +76,6 @@ class AwsExecutor(JournalExecutor):
             raise ActionFailed(str(error)) from error
 
     async def close(self) -> None:
-        """Close all connections."""
         self._accounts.close()
         await self._http.aclose()
 

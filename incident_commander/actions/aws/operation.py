@@ -35,7 +35,6 @@ class Call(Value):
 
     @property
     def permission(self) -> str:
-        """The IAM permission that the call needs."""
         return permission_for(f"{self.service}:{self.operation}")
 
 
@@ -101,7 +100,6 @@ class Resource(Value):
 
     @property
     def supports(self) -> tuple[ActionName, ...]:
-        """The actions that the type supports."""
         has_settings = any(self.type in group.listed for group in setting_groups().values())
         return (*self.operations(), "restore_setting") if has_settings else tuple(self.operations())
 
@@ -161,7 +159,6 @@ class Operation(ABC, Generic[R, S, G]):
 
     @property
     def permissions(self) -> tuple[str, ...]:
-        """The IAM permissions that the operation needs."""
         return self.means.permissions
 
     @property

@@ -109,7 +109,6 @@ class RunWebhook:
         self._secret = secret
 
     def longest_wait(self) -> float:
-        """See Operation."""
         return self._resource.wait_seconds
 
     def source(self) -> str:

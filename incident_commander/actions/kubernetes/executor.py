@@ -55,17 +55,14 @@ class KubernetesExecutor(JournalExecutor):
         return any(each.cluster.act_in and action.name in each.cluster.actions for each in self._clusters.values())
 
     def owns(self, resource: str) -> bool:
-        """See JournalExecutor."""
         return resource.startswith("kubernetes ")
 
     def irreversible(self, action: Action) -> bool:
-        """See JournalExecutor."""
         if not self.offers(action):
             raise ActionFailed(f"no cluster allows {action.name}; see act_in and actions in IC_KUBERNETES_FILE")
         return not self._catalogue[action.name].reversible
 
     async def close(self) -> None:
-        """Close all connections."""
         for kube in self._clusters.values():
             kube.close()
 

@@ -121,7 +121,6 @@ class Deviation:
         return None if self.capacity is None else self.excursion.extreme / self.capacity
 
     def anomaly(self) -> Anomaly:
-        """Convert the deviation to an `Anomaly`."""
         return Anomaly(
             service=self.series.service,
             metric=self.series.metric,

@@ -92,7 +92,6 @@ class Shift:
         return Deviation(of, meaning, excursion, effect, meaning.harm == excursion.direction, capacity, onset, None)
 
     def changed_metric(self) -> ChangedMetric:
-        """Convert the shift to a `ChangedMetric`."""
         of = self.series
         return ChangedMetric(
             service=of.service, metric=redacted(of.metric), instance=redacted(of.instance),

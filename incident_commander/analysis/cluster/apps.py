@@ -40,7 +40,6 @@ class App:
 
     @property
     def namespace(self) -> str:
-        """The workload's namespace."""
         return self.owner.namespace
 
     @property

@@ -216,7 +216,6 @@ class Operators:
 
 
 def key_of(found: Object) -> Key:
-    """Return the key of an object."""
     return found.kind, found.namespace, found.name
 
 

@@ -123,7 +123,6 @@ class Cluster:
         return cast(T | None, self._named.get((kind.kind, namespace), {}).get(name))
 
     def inside(self, kind: type[T], namespace: str) -> list[T]:
-        """Return the objects of one kind in a namespace."""
         return cast(list[T], [*self._named.get((kind.kind, namespace), {}).values()])
 
     def lacks(self, kind: type[Object], namespace: str, name: str) -> bool:

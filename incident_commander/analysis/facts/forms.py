@@ -85,7 +85,6 @@ class Fact:
 
 
 def form_of(name: str) -> Form:
-    """Return a form by its name."""
     return _loaded().forms[name]
 
 

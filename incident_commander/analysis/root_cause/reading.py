@@ -81,7 +81,6 @@ class IncidentReading:
 
     @cached_property
     def graph(self) -> CallGraph:
-        """The call graph of the services."""
         return call_graph(self.observations)
 
     @cached_property

@@ -205,7 +205,6 @@ def score(label: Label, diagnosis: Diagnosis, cpu_seconds: float = 0.0) -> CaseS
 
 
 def summarise(name: str, cases: Sequence[CaseScore]) -> Summary:
-    """Summarise the scores of one or more cases."""
     faults = [each for each in cases if each.service]
     ready = [each.least_ready for each in faults if each.least_ready]
     return Summary(

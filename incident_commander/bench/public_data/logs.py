@@ -57,7 +57,6 @@ class LogsResult:
         return fmean(each.accuracy for each in self.systems)
 
     def as_json(self) -> dict[str, JsonValue]:
-        """Return the result as one JSON object."""
         return {
             "systems": {each.system: each.accuracy for each in self.systems},
             "mean": self.mean,

@@ -50,7 +50,6 @@ class NabResult(Value):
     streaming_rows_per_second: float
 
     def as_json(self) -> dict[str, JsonValue]:
-        """Return the result as one JSON object."""
         return self.model_dump()
 
 

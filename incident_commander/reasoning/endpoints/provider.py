@@ -56,7 +56,6 @@ class EndpointProvider:
         return streams.send
 
     async def context_tokens(self) -> int:
-        """Return the model's context size in tokens."""
         return (await self.context.get()).tokens
 
     async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> Iterable[Candidate[Turn]]:

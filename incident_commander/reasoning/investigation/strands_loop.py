@@ -56,7 +56,6 @@ class _MeteredModel(Model):
         """Do nothing, because the configuration is in models.toml."""
 
     def get_config(self) -> dict[str, object]:
-        """Return an empty configuration."""
         return {}
 
     def structured_output(

@@ -135,7 +135,6 @@ class AwsSource(AwsScan):
         self._missing: dict[Signal, Sequence[Gap]] = {}
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
-        """Return the CloudWatch metrics of a window."""
         return await self._noted("metrics", self._metrics.metrics(window))
 
     async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:

@@ -42,7 +42,6 @@ def read_commits(path: Path) -> tuple[tuple[Change, ...], Skipped]:
 
 
 def read_flags(path: Path) -> tuple[tuple[Change, ...], Skipped]:
-    """Read the feature flag changes."""
     return _changes(path, _flag)
 
 

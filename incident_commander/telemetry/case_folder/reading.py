@@ -69,7 +69,6 @@ class StoredSeries(Described):
         return cls(**about, timestamps=times.tolist(), values=values)
 
     def series(self) -> MetricSeries:
-        """Convert the stored series to a `MetricSeries`."""
         regular = self.start + self.step * np.arange(len(self.values))
         return MetricSeries(
             **{name: getattr(self, name) for name in Described.model_fields},
@@ -110,12 +109,10 @@ class StoredAlert(_Stored):
 
     @classmethod
     def of(cls, alert: AlertSignal) -> Self:
-        """Convert an alert to its stored form."""
         fields = {name: getattr(alert, name) for name in cls.model_fields}
         return cls(**fields | {"series": alert.series and StoredSeries.of(alert.series)})
 
     def signal(self) -> AlertSignal:
-        """Convert the stored alert to an `AlertSignal`."""
         return AlertSignal(**dict(self) | {"series": self.series and self.series.series()})
 
 

@@ -80,7 +80,6 @@ class DatadogSource(HttpSource):
         self._down: set[Signal] = set()
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
-        """Return the metrics of a window."""
         return await self._noted("metrics", self._metrics.metrics(window))
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:

@@ -76,7 +76,6 @@ class KubernetesSource:
         return await self._cluster.get(None, read)
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
-        """Return the container logs of a window."""
         state, gaps = await self._read("logs", "pods", "events")
         lines, errors = await container_logs(self._kube, state, window)
         return Incomplete(sorted(lines, key=lambda each: each.at), (*gaps, *_gaps("logs", errors)))
@@ -105,7 +104,6 @@ class KubernetesSource:
 
     @property
     def scan_name(self) -> str:
-        """The name of this source in the scan for risks."""
         return f"Kubernetes {self._kube.name}"
 
     async def scan_cost(self, most_queries: int) -> Decimal | None:

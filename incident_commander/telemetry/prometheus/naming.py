@@ -96,7 +96,6 @@ class Scrapers(Value):
         return _with_word((*self.forwarders, *self.tools))
 
     def is_forwarder(self, name: str) -> bool:
-        """Return whether a name belongs to a forwarder."""
         return bool(re.fullmatch(_with_word(self.forwarders), name))
 
 

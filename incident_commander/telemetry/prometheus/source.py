@@ -117,7 +117,6 @@ class PrometheusSource(HttpSource):
         super().__init__(self._client, *(part.close for part in parts if part is not None))
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
-        """Return the metrics of a window."""
         try:
             found = await self._tracked(self._metrics.metrics(window), "{} series read")
         except SourceUnavailable:
@@ -169,7 +168,6 @@ class PrometheusSource(HttpSource):
 
     @property
     def scan_name(self) -> str:
-        """The name of this source in the scan for risks."""
         return NAME
 
     async def scan_cost(self, most_queries: int) -> Decimal | None:

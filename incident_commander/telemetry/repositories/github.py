@@ -53,7 +53,6 @@ class GitHub:
             raise _unknown(repository, reply.status)
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._client.close()
 
     async def _since_parting(self, repository: str, old: str, new: str) -> tuple[str, Comparison]:

@@ -46,7 +46,6 @@ class GitLab:
             raise _unknown(repository, reply.status)
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._client.close()
 
 

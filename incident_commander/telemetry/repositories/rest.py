@@ -120,7 +120,6 @@ class RestClient:
             ) from error
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._http.aclose()
 
     async def _ask(self, url: httpx.URL, headers: Mapping[str, str]) -> HttpResponse:
