@@ -54,6 +54,10 @@ class ApiError(Exception):
         self.down = down
 
 
+class ResponseTooLarge(ApiError):
+    """A response exceeded `MOST_BYTES`."""
+
+
 class Remedies(NamedTuple):
     """The advice to show if the server is unreachable, is the wrong kind of server, or returns too much data."""
 
@@ -160,7 +164,7 @@ class JsonApi(ABC):
             raise ApiError(str(rest), self._remedies.reach, down=True) from rest
         except TooLarge as size:
             self._worked()
-            raise ApiError(f"an answer of {self.name} is {size}", self._remedies.smaller, 200) from size
+            raise ResponseTooLarge(f"an answer of {self.name} is {size}", self._remedies.smaller, 200) from size
         except (httpx.HTTPError, TimeoutError) as error:
             failure = self._unanswered(request, error, begun_at)
             if failure.down:

@@ -315,8 +315,9 @@ def test_a_rate_that_is_used_up_denies_until_the_hour_has_passed(
     assert decide(shop, plan(target="search"), topology=SHOP, history=history[1:]).decision == "allow"
 
 
-def test_it_is_said_when_the_next_action_may_run(shop: FilePolicy) -> None:
+def test_a_denial_by_a_rate_limit_says_when_the_next_action_can_run(shop: FilePolicy) -> None:
     answer = decide(shop, plan(target="search"), topology=SHOP, history=[past(minutes=40), past(minutes=10)])
+    assert answer.decision == "deny"
     assert "The next can run at 2026-11-23 09:50:00 UTC" in answer.reason
 
 

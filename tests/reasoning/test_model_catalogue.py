@@ -33,11 +33,10 @@ def test_a_model_stands_as_its_life_says(life: dict[str, object], state: Standin
 
 
 def test_a_model_or_a_profile_that_is_not_listed_is_named() -> None:
-    assert "lists no amazon.nova-pro-v1:0" in catalogue().standing("amazon.nova-pro-v1:0", NOW).detail
-    assert (
-        "no inference profile us.amazon.nova-micro-v1:0"
-        in catalogue().standing("us.amazon.nova-micro-v1:0", NOW).detail
-    )
+    model, profile = (catalogue().standing(id, NOW) for id in ("amazon.nova-pro-v1:0", "us.amazon.nova-micro-v1:0"))
+    assert (model.state, profile.state) == ("down", "down")
+    assert "lists no amazon.nova-pro-v1:0" in model.detail
+    assert "no inference profile us.amazon.nova-micro-v1:0" in profile.detail
 
 
 def test_the_remedy_for_what_a_region_lacks_names_what_it_has_and_no_newer_model() -> None:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 import promql_parser as promql
 
 from .expressions import name_of, parts_of
+from .families import RATE_UNITS, UNITS
 
 _MIRRORED = {">": "<", ">=": "<=", "<": ">", "<=": ">=", "==": "==", "!=": "!="}
 _ARITHMETIC: dict[str, Callable[[float, float], float]] = {
@@ -26,15 +27,6 @@ _KEEP_UNIT = re.compile(
     r"(avg|min|max|last|quantile)_over_time|abs|ceil|floor|round|clamp.*|i?delta|increase|predict_linear"
     r"|histogram_quantile|label_.*"
 )
-_UNITS = {
-    "seconds": "seconds",
-    "milliseconds": "ms",
-    "ms": "ms",
-    "bytes": "bytes",
-    "ratio": "ratio",
-    "percent": "percent",
-}
-_RATE_UNITS = {"seconds": "ratio", "bytes": "bytes_per_second"}
 _FAILURES = re.compile(r"error|fail|exception|timeout|reject|drop|(code|status)\w*(=~?\"\W*[45]|!)", re.IGNORECASE)
 
 
@@ -152,7 +144,7 @@ def _unit(expression: promql.Expr) -> str:
             name = name_of(expression)
             if name.endswith("_count") or ":" in name:  # a recording rule's name says nothing certain about its unit
                 return ""
-            return _UNITS.get(re.sub(r"_(total|sum|bucket)$", "", name).rpartition("_")[2], "")
+            return UNITS.get(re.sub(r"_(total|sum|bucket)$", "", name).rpartition("_")[2], "")
         case promql.AggregateExpr():
             return "count" if str(expression.op) == "count" else _unit(expression.expr)
         case promql.Call():
@@ -174,7 +166,7 @@ def _unit_of_call(call: promql.Call) -> str:
     if name == "histogram_quantile":
         return _unit_of_first_metric(inner)
     if name in _RATES:
-        return _RATE_UNITS.get(_unit(inner), "per_second")
+        return RATE_UNITS.get(_unit(inner), "per_second")
     return _unit(inner) if _KEEP_UNIT.fullmatch(name) else ""
 
 

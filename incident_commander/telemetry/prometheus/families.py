@@ -23,7 +23,7 @@ LONGEST_VALUE = 80
 
 _PLUMBING = frozenset(("__name__", *INSTANCE_LABELS, "id", "uid", "image", "image_id", "container_id", "metrics_path"))
 """The labels that only identify where a series was scraped, or that change with every restart."""
-_UNITS = {
+UNITS = {
     "seconds": "seconds",
     "milliseconds": "ms",
     "ms": "ms",
@@ -31,7 +31,7 @@ _UNITS = {
     "ratio": "ratio",
     "percent": "percent",
 }
-_RATE_UNITS = {"bytes": "bytes_per_second", "seconds": "ratio"}
+RATE_UNITS = {"bytes": "bytes_per_second", "seconds": "ratio"}
 """Maps the unit of a counter to the unit of its rate. A rate of seconds per second is treated as a ratio."""
 _ROUNDING = 1e-9
 _CLOCK_JITTER = 0.15
@@ -88,7 +88,7 @@ def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iter
         elif _is_counter(name, values, scraped.metadata):
             about = about or scraped.metadata.get(family)
             values = rate(key)
-            unit = "per_second" if end == "count" else _RATE_UNITS.get(_unit(name, about), "per_second")
+            unit = "per_second" if end == "count" else RATE_UNITS.get(_unit(name, about), "per_second")
         elif _is_clock(values, grid.step):
             continue
         else:
@@ -207,7 +207,7 @@ def _is_clock(values: FloatArray, step: float) -> bool:
 
 def _unit(name: str, about: Metadata | None) -> str:
     words = (about.unit if about else "", *reversed(name.removesuffix("_total").split("_")))
-    return next((_UNITS[word] for word in words if word in _UNITS), "count")
+    return next((UNITS[word] for word in words if word in UNITS), "count")
 
 
 def _varies(values: FloatArray) -> bool:

@@ -8,14 +8,13 @@ import numpy as np
 
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Firing, Gap, Window, from_epoch
-from ..json_api import MOST_BYTES, ApiError
+from ..json_api import ApiError, ResponseTooLarge
 from .client import PrometheusClient, RangeSeries, partial_gaps
 
 STEP_SECONDS = 15
 """The resolution of start and end times. A day has 5,760 steps, within Prometheus's limit of 11,000 points."""
 
 _SHORTEST = timedelta(minutes=10)
-_TOO_LARGE = f"larger than {MOST_BYTES // 2**20} MiB"
 
 
 async def read_firings(client: PrometheusClient, match: str, window: Window) -> tuple[Firing, ...]:
@@ -30,7 +29,7 @@ async def read_firings(client: PrometheusClient, match: str, window: Window) -> 
     try:
         answer = await client.range(f'ALERTS{{alertstate="firing",{match}}}', first, end - STEP_SECONDS, STEP_SECONDS)
     except ApiError as error:
-        if _TOO_LARGE not in error.reason or window.end - window.start < _SHORTEST:
+        if not isinstance(error, ResponseTooLarge) or window.end - window.start < _SHORTEST:
             raise SourceUnavailable(Gap(signal="alerts", reason=error.reason, remedy=error.remedy)) from error
         middle = window.start + (window.end - window.start) / 2
         earlier = await read_firings(client, match, Window(start=window.start, end=middle))

@@ -302,6 +302,7 @@ async def test_a_condition_that_tempo_refuses_is_named(server: JsonServer) -> No
     source = tempo_source(ServerAt(server.url, match="env is prod"))
     state = await source.check()
     await source.close()
+    assert state.state == "down"
     assert "parse error at line 1; correct the condition in IC_TEMPO_MATCH" in state.detail
 
 
