@@ -4,8 +4,8 @@ import json
 from dataclasses import dataclass, field
 
 from incident_commander.reasoning.chat import ANSWER, Turn, TurnRequest, digest
-from incident_commander.reasoning.investigation.conversation import ToolResult
 from incident_commander.reasoning.investigation.strands_loop import run
+from incident_commander.reasoning.investigation.turns import ToolResult
 
 from .endpoints import ASKED, TOOLS
 

@@ -15,7 +15,7 @@ from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from ...domain.breaker import Breaker
 from ...domain.telemetry import FloatArray
-from .. import http_answers
+from ..http_answers import HttpResponse
 from ..json_api import ApiError, RateLimitedApi, Remedies
 
 KEYS = "IC_DATADOG_API_KEY and IC_DATADOG_APP_KEY"
@@ -142,7 +142,7 @@ class ScanClient(DatadogClient):
 
     _reserved_until = 0.0
 
-    async def _send(self, request: httpx.Request) -> http_answers.QueriedSeries:
+    async def _send(self, request: httpx.Request) -> HttpResponse:
         if (pause := self._reserved_until - time.monotonic()) > 60:
             reason = f"the rest of the rate limit of {self.name} is kept for incidents for {pause:.0f} s"
             raise ApiError(reason, "raise its rate limit, or scan less often with IC_RISK_SCAN_MINUTES")
