@@ -34,7 +34,7 @@ def test_a_model_stands_as_its_life_says(life: dict[str, object], state: Standin
 
 def test_a_model_or_a_profile_that_is_not_listed_is_named() -> None:
     model, profile = (catalogue().standing(id, NOW) for id in ("amazon.nova-pro-v1:0", "us.amazon.nova-micro-v1:0"))
-    assert (model.state, profile.state) == ("down", "down")
+    assert (model.state, profile.state) == ("degraded", "degraded")
     assert "lists no amazon.nova-pro-v1:0" in model.detail
     assert "no inference profile us.amazon.nova-micro-v1:0" in profile.detail
 

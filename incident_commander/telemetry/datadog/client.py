@@ -15,7 +15,7 @@ from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from ...domain.breaker import Breaker
 from ...domain.telemetry import FloatArray
-from ..http_answers import HttpResponse
+from ..http_answers import HttpResponse, asked_pause
 from ..json_api import ApiError, RateLimitedApi, Remedies
 
 KEYS = "IC_DATADOG_API_KEY and IC_DATADOG_APP_KEY"
@@ -149,7 +149,7 @@ class ScanClient(DatadogClient):
         await asyncio.sleep(max(pause, 0.0))
         answer = await super()._send(request)
         names = ("x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset")
-        limit, left, reset = (http_answers.asked_pause(answer.headers, name) for name in names)
+        limit, left, reset = (asked_pause(answer.headers, name) for name in names)
         if limit and left is not None and 2 * left <= limit:
             self._reserved_until = time.monotonic() + (reset or 0.0)
         return answer
