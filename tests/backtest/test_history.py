@@ -92,3 +92,19 @@ async def test_a_partial_answer_is_asked_for_again_if_it_was_throttled_and_only_
         await AT_ONCE.read(AsyncMock(side_effect=[SourceUnavailable(denied)]))
     with pytest.raises(Stopped, match="keeps refusing requests: eu-west-1: Rate exceeded"):
         await AT_ONCE.read(AsyncMock(side_effect=SourceUnavailable(throttled)))
+
+
+async def test_a_window_is_split_if_the_response_is_too_large(monkeypatch):
+    monkeypatch.setattr("incident_commander.telemetry.json_api.MOST_BYTES", 1000)
+
+    def answer(request):
+        form = parse_qs(request.content.decode())
+        steps = range(int(float(form["start"][0])), int(float(form["end"][0])) + 1, 15)
+        result = [{"metric": {"alertname": "Slow"}, "values": [[t, "1"] for t in steps]}]
+        return httpx.Response(200, json={"status": "success", "data": {"resultType": "matrix", "result": result}})
+
+    source = PrometheusSource(PrometheusAt("http://127.0.0.1:9"))
+    source._api._http._transport, source._api._http._mounts = httpx.MockTransport(answer), {}
+    found = await source.firings(Window(start=at(0), end=at(20)))
+    await source.close()
+    assert [(each.start, each.end) for each in found] == [(at(0), at(10)), (at(10), at(20))]
