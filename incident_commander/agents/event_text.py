@@ -140,8 +140,29 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
     Args:
         plans: The candidate plans, which are used to show a plan's name instead of its digest in a vote.
     """
-    payload = event.payload
-    reason, by = reason_of(event), _string(payload, "by")
+    described = (
+        _about_incident(event)
+        or _about_alerts(event)
+        or _about_investigation(event)
+        or _about_vote(event, plans)
+        or _about_action(event)
+        or _about_reports(event)
+        or _about_learning(event)
+        or _about_automation(event)
+        or _about_configuration(event)
+    )
+    if described is None:
+        raise NotImplementedError(f"events of the kind {event.kind} have no description")
+    return described
+
+
+def disagreement_words(tally: Tally) -> str:
+    """Return a sentence that explains why a round of voting reached no decision."""
+    return "No agent had data to vote." if len(tally.abstained) == len(VOTERS) else current_wording(tally.reason)
+
+
+def _about_incident(event: Event) -> EventText | None:
+    payload, reason, by = event.payload, reason_of(event), _string(event.payload, "by")
     match event.kind:
         case "incident.opened":
             if "risk" in payload:
@@ -188,29 +209,12 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"{by} ordered: {text.plan_text(Order.model_validate(payload).plan)}", reason, "mark")
         case "order.accepted":
             return EventText(f"No vote is needed, because {by} ordered the action")
-        case "silence.set" | "silence.ended":
-            return EventText(text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).subject)
-        case "override.set" | "override.removed":
-            did = "added" if event.kind == "override.set" else "removed"
-            return EventText(f"{event.actor} {did} an override", Override.model_validate(payload).summary)
-        case "settings.changed":
-            return EventText(f"{event.actor} {_string(payload, 'change')}")
-        case "routes.loaded":
-            return EventText("The routes file was loaded", _string(payload, "changes"))
-        case "routes.changed":
-            verb = "undid a change to" if payload.get("is_undo") else "changed"
-            return EventText(f"{event.actor} {verb} the on-call setup", _string(payload, "changes"))
-        case "routes.refused":
-            return EventText("The changed routes file is invalid, so the previous routes still apply", reason, "bad")
-        case "access.changed":
-            return EventText(f"{payload['name']}: {payload['change']}", str(payload["detail"]))
-        case "incidents.archived":
-            return EventText("Old incidents were archived", _string(payload, "file"))
-        case "postmortem.edited":
-            return EventText(f"{event.actor} edited the postmortem")
-        case "report.edited":
-            return EventText(f"{event.actor} edited a report", _string(payload, "report"))
+    return None
 
+
+def _about_alerts(event: Event) -> EventText | None:
+    payload, reason = event.payload, reason_of(event)
+    match event.kind:
         case "alert.grouped":
             return _alert(payload, "added", "plain")
         case "alert.resent":
@@ -227,7 +231,12 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText("An alert source stopped reporting", _capitalised(reason), "warn")
         case "alerts.truncated":
             return EventText("Some alerts were not delivered", _capitalised(reason), "bad")
+    return None
 
+
+def _about_investigation(event: Event) -> EventText | None:
+    payload = event.payload
+    match event.kind:
         case "stage.started":
             return EventText(f"{stage_words(_string(payload, 'stage'))} started", tone="quiet")
         case "stage.finished":
@@ -260,7 +269,6 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             ]
             said = ". ".join(each.what for each in evidence) or "Their causes are unknown"
             return EventText(f"{text.counted(len(recalled.similar), 'similar incident')} found in memory", said)
-
         case "anomalies.detected":
             anomalies = _items(payload, "anomalies")
             services = sorted({_string(anomaly, "service") for anomaly in anomalies})
@@ -292,7 +300,12 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             outcomes = [_string(outcome, "outcome") for outcome in _items(payload, "outcomes")]
             counts = [f"{outcomes.count(key)} {said}" for key, said in _PREDICTION_OUTCOMES.items() if key in outcomes]
             return EventText("Predictions checked", ", ".join(counts)) if counts else _quiet("No predictions to check")
+    return None
 
+
+def _about_vote(event: Event, plans: Sequence[Plan]) -> EventText | None:
+    payload, reason, by = event.payload, reason_of(event), _string(event.payload, "by")
+    match event.kind:
         case "plans.proposed":
             proposed = _items(payload, "plans")
             return EventText(f"{text.counted(len(proposed), 'plan')} proposed", "; ".join(map(_action, proposed)))
@@ -329,7 +342,12 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
                 text.plan_text(agreed) if agreed else "",
                 "good",
             )
+    return None
 
+
+def _about_action(event: Event) -> EventText | None:
+    payload, reason, by = event.payload, reason_of(event), _string(event.payload, "by")
+    match event.kind:
         case "authorisation.decided":
             decided = Authorisation.model_validate(payload["authorisation"])
             title, tone = _DECISIONS[decided.decision]
@@ -344,7 +362,6 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             answer = ApprovalAnswer.model_validate(payload).answer
             title = "Approval expired" if answer == "expired" else f"{text.sentence(answer)} by {by}"
             return EventText(title, reason, "good" if answer == "approved" else "warn")
-
         case "checks.registered":
             return EventText(f"{text.counted(len(_items(payload, 'checks')), 'check')} defined to verify the fix")
         case "action.requested" | "rollback.requested":
@@ -364,7 +381,16 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"{_noun(event)} outcome unknown", reason, "bad")
         case "check.judged":
             return _check_judged(CheckOutcome.model_validate(payload))
+    return None
 
+
+def _about_reports(event: Event) -> EventText | None:
+    payload, reason = event.payload, reason_of(event)
+    match event.kind:
+        case "postmortem.edited":
+            return EventText(f"{event.actor} edited the postmortem")
+        case "report.edited":
+            return EventText(f"{event.actor} edited a report", _string(payload, "report"))
         case "update.published":
             return _update(Update.model_validate(payload))
         case "impact.compared":
@@ -375,8 +401,6 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText("Simulated costs calculated", costs)
         case "impact.assessed":
             return _quiet("Impact assessed")
-        case "costs.set":
-            return EventText("Cost file loaded")
         case "postmortem.written":
             return EventText("Postmortem written")
         case "action_item.requested":
@@ -385,11 +409,16 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"{payload['tracker']} issue created", _string(payload, "url"), "good")
         case "action_item.refused":
             return EventText(f"No {payload['tracker']} issue was created", reason, "warn")
+    return None
+
+
+def _about_learning(event: Event) -> EventText | None:
+    payload, reason, by = event.payload, reason_of(event), _string(event.payload, "by")
+    match event.kind:
         case "outcome.remembered":
             remembered = Remembered.model_validate(payload)
             resolution = remembered.outcome.resolution or "no action was taken"
             return EventText(f"Outcome stored in memory: {remembered.proof}", _capitalised(resolution), "quiet")
-
         case "memory.corrected":
             correction = Correction.model_validate(payload)
             said = "nothing was wrong"
@@ -406,6 +435,12 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(f"{by} withdrew the confirmation or correction of the cause", reason, "mark")
         case "weights.reset":
             return EventText(f"{by} reset the learned weights", reason, "mark")
+    return None
+
+
+def _about_automation(event: Event) -> EventText | None:
+    payload, reason, by = event.payload, reason_of(event), _string(event.payload, "by")
+    match event.kind:
         case "risk.found" | "risk.handled" | "risk.scored":
             change = text.words(_string(payload, "change") or _string(payload, "status") or "found")
             return EventText(f"Risk for {_string(payload, 'service')}: {change}", _string(payload, "what"), "mark")
@@ -431,11 +466,33 @@ def event_text(event: Event, plans: Sequence[Plan] = ()) -> EventText:
             return EventText(title, _string(payload, "detail"), "warn")
         case "agent.released":
             return EventText(f"{by} released the {payload['voter']} agent from quarantine", reason, "mark")
+    return None
 
 
-def disagreement_words(tally: Tally) -> str:
-    """Return a sentence that explains why a round of voting reached no decision."""
-    return "No agent had data to vote." if len(tally.abstained) == len(VOTERS) else current_wording(tally.reason)
+def _about_configuration(event: Event) -> EventText | None:
+    payload, reason = event.payload, reason_of(event)
+    match event.kind:
+        case "silence.set" | "silence.ended":
+            return EventText(text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).subject)
+        case "override.set" | "override.removed":
+            did = "added" if event.kind == "override.set" else "removed"
+            return EventText(f"{event.actor} {did} an override", Override.model_validate(payload).summary)
+        case "settings.changed":
+            return EventText(f"{event.actor} {_string(payload, 'change')}")
+        case "routes.loaded":
+            return EventText("The routes file was loaded", _string(payload, "changes"))
+        case "routes.changed":
+            verb = "undid a change to" if payload.get("is_undo") else "changed"
+            return EventText(f"{event.actor} {verb} the on-call setup", _string(payload, "changes"))
+        case "routes.refused":
+            return EventText("The changed routes file is invalid, so the previous routes still apply", reason, "bad")
+        case "access.changed":
+            return EventText(f"{payload['name']}: {payload['change']}", str(payload["detail"]))
+        case "incidents.archived":
+            return EventText("Old incidents were archived", _string(payload, "file"))
+        case "costs.set":
+            return EventText("Cost file loaded")
+    return None
 
 
 def _status_changed(event: Event, reason: str) -> EventText:

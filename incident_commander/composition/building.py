@@ -103,7 +103,9 @@ def build(
         exports=response.exports,
         assessor=response.assessor,
         overrides=operations.overrides,
-        model_queue=ModelQueue(models.investigations, response.stages, environments) if models.investigations else None,
+        model_queue=ModelQueue(models.investigations, response.stages.case_at, environments)
+        if models.investigations
+        else None,
         slack_threads=slack.threads,
         scanner=Scanner(
             base.database,

@@ -5,7 +5,9 @@ For real incidents this runs in parallel with the stages, so no notification, vo
 
 import asyncio
 import logging
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
+from datetime import datetime
 from itertools import count
 from typing import TYPE_CHECKING
 
@@ -30,7 +32,6 @@ from .workers import Workers
 if TYPE_CHECKING:
     from ..reasoning.investigation.investigator import Investigator
     from ..reasoning.ports import Guard
-    from .stages import Stages
 
 MOST_UNREQUESTED = 3
 """The maximum number of model investigations of one incident, unless a person requests more."""
@@ -154,8 +155,13 @@ def is_wanted(record: IncidentRecord) -> bool:
 class ModelQueue:
     """Investigates real incidents one at a time, most severe first. The ledger determines which incidents are due."""
 
-    def __init__(self, investigations: ModelInvestigations, stages: "Stages", environments: Environments) -> None:
-        self._investigations, self._stages, self._environments = investigations, stages, environments
+    def __init__(
+        self,
+        investigations: ModelInvestigations,
+        case_at: Callable[[IncidentRecord, Environment, datetime], Awaitable[Case]],
+        environments: Environments,
+    ) -> None:
+        self._investigations, self._case_at, self._environments = investigations, case_at, environments
         self._database = investigations.database
 
     async def run(self) -> None:
@@ -196,6 +202,6 @@ class ModelQueue:
         if (found := record.diagnosis) is None or not is_wanted(record):
             return False
         environment = await self._environments.environment(None)
-        case = await self._stages.case_at(record, environment, await environment.clock.now())
+        case = await self._case_at(record, environment, await environment.clock.now())
         await self._investigations.run(record, case, found, environment)
         return True

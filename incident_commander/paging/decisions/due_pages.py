@@ -218,21 +218,33 @@ def _escalate(
             alerts=(*(running.alerts if running else ()), _identity(routed.lead))[-ALERTS_REMEMBERED:],
             earlier_channels=running.channels if running else (),
         )
-    owed = [ChannelToPage(0, 0, name) for name in (*first_channels(chain.steps[0]), *always)]
-    if routed.unseen:
-        asks = phase_in(incident, is_acting=history.is_acting) in ASKS or routed.handover is not None
-        asked_at = (history.asked_at or incident.opened_at) if asks else None
-        walked = walk(chain, escalation.pages, now, urgent=severity in URGENT, asked_at=asked_at)
-        is_first_round = all(each.step < len(chain.steps) for each in escalation.pages)
-        owed = [*walked.owed, *(ChannelToPage(0, 0, name) for name in always if is_first_round)]
-        found.wait_until(walked.next_at)
-    elif escalation.pages:
-        owed = []
+    owed, next_at = _channels_to_page(incident, history, routed, chain, always, escalation, now)
+    found.wait_until(next_at)
     escalation = _queue(found, escalation, owed, routed, len(chain.steps), change or "new")
     paged = {each.channel for each in escalation.pages}
     found.audience += first_channels(chain.steps[0])
     found.audience += (name for step in chain.steps[1:] for name in first_channels(step) if name in paged)
     return escalation if escalation.pages else None
+
+
+def _channels_to_page(
+    incident: Incident,
+    history: History,
+    routed: RouteAlerts,
+    chain: Chain,
+    always: Sequence[str],
+    escalation: Escalation,
+    now: datetime,
+) -> tuple[list[ChannelToPage], datetime | None]:
+    """Return the channels that an escalation should have paged by `now`, and the time of its next step."""
+    if not routed.unseen:
+        first = () if escalation.pages else (*first_channels(chain.steps[0]), *always)
+        return [ChannelToPage(0, 0, name) for name in first], None
+    asks = phase_in(incident, is_acting=history.is_acting) in ASKS or routed.handover is not None
+    asked_at = (history.asked_at or incident.opened_at) if asks else None
+    walked = walk(chain, escalation.pages, now, urgent=routed.lead.condition.severity in URGENT, asked_at=asked_at)
+    is_first_round = all(each.step < len(chain.steps) for each in escalation.pages)
+    return [*walked.owed, *(ChannelToPage(0, 0, name) for name in always if is_first_round)], walked.next_at
 
 
 def _reason_to_start(routed: RouteAlerts, running: Escalation | None, attended: int) -> Change | None:
