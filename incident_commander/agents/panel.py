@@ -11,7 +11,7 @@ from ..domain.memory import NOTHING_RECALLED
 from ..domain.plan import Plan
 from . import communication, detection, diagnosis, prediction, resolution, risk_opinions
 from .case import Case
-from .sharing import Reading, reconsider
+from .sharing import MethodJudgement, reconsider
 
 REMEMBERING: frozenset[Voter] = frozenset(("diagnosis", "resolution"))
 """The agents that use past incidents. There are only two, so they cannot form a quorum even if both are misled."""
@@ -110,7 +110,9 @@ def _recast(voter: Voter, plans: tuple[Plan, ...], first: Mapping[Voter, Vote], 
     """
     if first[voter].judgement is None:
         return first[voter]
-    readings = {each: Reading(vote.judgement, vote.cited) for each, vote in first.items() if vote.judgement is not None}
+    readings = {
+        each: MethodJudgement(vote.judgement, vote.cited) for each, vote in first.items() if vote.judgement is not None
+    }
     return _timed(voter, lambda: reconsider(voter, plans, readings, shared))
 
 

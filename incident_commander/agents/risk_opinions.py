@@ -22,7 +22,7 @@ from .workloads import running
 _LIKELY = 0.5
 """The probability of a crossing below which the prediction agent would rather wait."""
 
-Answer = tuple[float, str]
+ActionScore = tuple[float, str]
 """The score of an action, and a sentence that explains it."""
 
 
@@ -45,7 +45,7 @@ def judge(voter: Voter, risk: Risk, case: Case, plans: tuple[Plan, ...]) -> tupl
     return prefer(plans, scores, SHOWN, reasons, (evidence.reference(),)), (evidence,)
 
 
-def _is_still_there(risk: Risk, case: Case, plan: Plan, action: Action) -> Answer:
+def _is_still_there(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
     """Detection asks whether current data still shows the problem."""
     if not isinstance(case.at_risk, Defect | None) and value_now(case.at_risk.series, case.now) is None:
         return DOUBTFUL, "The resource has no recent data."
@@ -54,7 +54,7 @@ def _is_still_there(risk: Risk, case: Case, plan: Plan, action: Action) -> Answe
     return SHOWN, now.evidence or now.what
 
 
-def _removes_the_cause(risk: Risk, case: Case, plan: Plan, action: Action) -> Answer:
+def _removes_the_cause(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
     """Diagnosis asks whether the action fits what is wrong, and whether another defect would defeat it."""
     noun, seen = load_catalogue()[action.name].noun, case.observations
     if isinstance(case.at_risk, Defect):
@@ -66,7 +66,7 @@ def _removes_the_cause(risk: Risk, case: Case, plan: Plan, action: Action) -> An
     return PLAUSIBLE, f"{noun} gives {action.target} more time, but does not explain why its usage grows."
 
 
-def _is_worth_it(risk: Risk, case: Case, plan: Plan, action: Action) -> Answer:
+def _is_worth_it(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
     """Prediction asks whether the outage is likely if nobody acts."""
     now = _now(risk, case)
     if now is None or now.probability < _LIKELY:
@@ -74,7 +74,7 @@ def _is_worth_it(risk: Risk, case: Case, plan: Plan, action: Action) -> Answer:
     return max(PLAUSIBLE, SHOWN * now.probability), now.what
 
 
-def _is_safe(risk: Risk, case: Case, plan: Plan, action: Action) -> Answer:
+def _is_safe(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
     """Resolution asks whether the service can bear the action, and whether harm would be noticed."""
     spec, is_guarded = load_catalogue()[action.name], any(check.guard for check in plan.checks)
     if _takes_down(case, action):
@@ -86,7 +86,7 @@ def _is_safe(risk: Risk, case: Case, plan: Plan, action: Action) -> Answer:
     return SHOWN if spec.reversible else PLAUSIBLE, "Safety checks would show whether the action does harm."
 
 
-def _spares_users(risk: Risk, case: Case, plan: Plan, action: Action) -> Answer:
+def _spares_users(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
     """Communication asks whether users would notice the action, when they notice nothing of the risk yet."""
     spec = load_catalogue()[action.name]
     if not spec.disturbs:
@@ -118,7 +118,7 @@ def _instances(case: Case, action: Action) -> float | None:
     return value_now(next(own, None), case.now)
 
 
-_QUESTIONS: dict[Voter, Callable[[Risk, Case, Plan, Action], Answer]] = {
+_QUESTIONS: dict[Voter, Callable[[Risk, Case, Plan, Action], ActionScore]] = {
     "detection": _is_still_there,
     "diagnosis": _removes_the_cause,
     "prediction": _is_worth_it,

@@ -27,7 +27,7 @@ _WORD_WITH_DIGIT = re.compile(r"[^\s\d]*+\d\S*")
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class MethodJudgement:
     """The judgement that one agent's method produces for a case, and the observations that it cites."""
 
     judgement: Judgement
@@ -35,7 +35,7 @@ class Reading:
 
 
 def reconsider(
-    voter: Voter, plans: tuple[Plan, ...], readings: Mapping[Voter, Reading], shared: Collection[Evidence]
+    voter: Voter, plans: tuple[Plan, ...], readings: Mapping[Voter, MethodJudgement], shared: Collection[Evidence]
 ) -> tuple[Judgement, tuple[Evidence, ...]]:
     """Judge the plans again, combining the agent's own result with the cited observations that it could reproduce.
 

@@ -26,7 +26,7 @@ class Fact(Value):
     source: str = ""
 
 
-class Answer(Value):
+class LocalAnswer(Value):
     """An answer that was built from stored data.
 
     `by` says what produced the answer, and `command` is a command that carries out the answer's advice.
@@ -73,7 +73,7 @@ class Exchange(Value):
 
     id: str
     question: str
-    stored: Answer = Answer()
+    stored: LocalAnswer = LocalAnswer()
     statements: tuple[Statement, ...] = ()
     tools: tuple[str, ...] = ()
     by: str = ""

@@ -16,7 +16,7 @@ from ..actions.policy_file import load_policy
 from ..agents import diagnosis, panel, resolution
 from ..agents.case import Case
 from ..agents.panel import REMEMBERING, Judged
-from ..agents.sharing import Reading, reconsider
+from ..agents.sharing import MethodJudgement, reconsider
 from ..domain.alert import SEVERITIES, Alert
 from ..domain.ballot import Voter
 from ..domain.base import IncidentId, RunId, ServiceName, Value
@@ -100,10 +100,10 @@ class RebuiltIncident:
         """Returns each voter's judgement for a round, given the evidence shared earlier. Failed voters are omitted."""
         self._methods = cache(self._read_methods)
 
-    def _read(self, round: int, shared: frozenset[Evidence] | None = None) -> Mapping[Voter, Reading]:
+    def _read(self, round: int, shared: frozenset[Evidence] | None = None) -> Mapping[Voter, MethodJudgement]:
         if shared is None:
             return self._examine(self.cases[round - 1])
-        return {voter: Reading(*self._reconsider(voter, round, shared)) for voter in self.readings(round)}
+        return {voter: MethodJudgement(*self._reconsider(voter, round, shared)) for voter in self.readings(round)}
 
     def _reconsider(self, voter: Voter, round: int, shared: frozenset[Evidence]) -> Judged:
         """Return a voter's judgement in the second or a later round.
@@ -114,16 +114,16 @@ class RebuiltIncident:
         methods = self._methods(round, voter in REMEMBERING or case.recalled == NOTHING_RECALLED)
         return reconsider(voter, self.plans, methods, shared)
 
-    def _read_methods(self, round: int, memory: bool) -> Mapping[Voter, Reading]:
+    def _read_methods(self, round: int, memory: bool) -> Mapping[Voter, MethodJudgement]:
         """Return the result of each voter's method. Past incidents are used only if `memory` is true."""
         if memory:
             return self.readings(round)
         return self._examine(replace(self.cases[round - 1], recalled=NOTHING_RECALLED))
 
-    def _examine(self, case: Case) -> Mapping[Voter, Reading]:
+    def _examine(self, case: Case) -> Mapping[Voter, MethodJudgement]:
         votes = panel.votes(case, self.plans)
         return MappingProxyType(
-            {vote.voter: Reading(vote.judgement, vote.cited) for vote in votes if vote.judgement is not None}
+            {vote.voter: MethodJudgement(vote.judgement, vote.cited) for vote in votes if vote.judgement is not None}
         )
 
 

@@ -7,7 +7,7 @@ from types import MappingProxyType
 
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
-from ..agents.sharing import Reading
+from ..agents.sharing import MethodJudgement
 from ..consensus.certificate import verify_certificate
 from ..consensus.deliberation import open_poll
 from ..consensus.faults import INJECTED_TEXT, Knowledge, honest_submission, submissions
@@ -128,7 +128,9 @@ def _key(voter: Voter) -> Ed25519PrivateKey:
     return Ed25519PrivateKey.from_private_bytes(hashlib.sha256(f"a rehearsal of {voter}".encode()).digest())
 
 
-def _cited(sent: Collection[Submission], outcome: Tally, readings: Mapping[Voter, Reading]) -> frozenset[Evidence]:
+def _cited(
+    sent: Collection[Submission], outcome: Tally, readings: Mapping[Voter, MethodJudgement]
+) -> frozenset[Evidence]:
     """Return the evidence that the counted ballots cite."""
     references = {
         reference

@@ -17,14 +17,14 @@ from .workers import Timed
 log = logging.getLogger(__name__)
 
 
-class Answer(Protocol):
+class AgentResult(Protocol):
     """An agent's result: its findings or judgement, and its confidence."""
 
     @property
     def confidence(self) -> float: ...
 
 
-A = TypeVar("A", bound=Answer)
+A = TypeVar("A", bound=AgentResult)
 
 
 async def ask(context: StageContext, agent: AgentName, case: Case, asked: Awaitable[Timed[A]]) -> A | None:

@@ -47,7 +47,7 @@ class Asked:
     at: float
 
 
-class Answer(Value):
+class VoterAnswer(Value):
     """A voter's answer: its ballots and the evidence it cites, or the reason why it did not judge the plans."""
 
     ballots: tuple[SignedBallot, ...] = Field(default=(), max_length=MAX_BALLOTS)
@@ -59,14 +59,14 @@ class BadVoterAnswer(ValueError):
     """A voter's answer cannot be used. The message says why."""
 
 
-def read_answer(raw: bytes) -> Answer:
+def read_answer(raw: bytes) -> VoterAnswer:
     """Validate an untrusted answer.
 
     Raises:
         BadVoterAnswer: The data is not a valid answer, or contains a ballot that cannot be signed.
     """
     try:
-        read = Answer.model_validate_json(raw)
+        read = VoterAnswer.model_validate_json(raw)
         longest = max((len(signed.ballot.canonical()) for signed in read.ballots), default=0)
         for evidence in read.cited:
             evidence.canonical()
@@ -77,7 +77,7 @@ def read_answer(raw: bytes) -> Answer:
     return read
 
 
-def write_answer(channel: BinaryIO, given: Answer) -> None:
+def write_answer(channel: BinaryIO, given: VoterAnswer) -> None:
     """Write an answer, preceded by its length."""
     raw = given.model_dump_json().encode()
     channel.write(len(raw).to_bytes(HEADER_BYTES, "big") + raw)
@@ -98,7 +98,7 @@ def _serve(voter: Voter, keys: str, directory: Path, channel: BinaryIO) -> int:
     except UnusableKey as error:
         print(error, file=sys.stderr)
         if raw:
-            write_answer(channel, Answer(error=str(error)[:500]))
+            write_answer(channel, VoterAnswer(error=str(error)[:500]))
         return 1
     if raw:
         asked: Asked = pickle.loads(raw)
@@ -116,9 +116,9 @@ def _answer_channel() -> BinaryIO:
     return io.FileIO(channel, "wb")
 
 
-def _answer(vote: Vote, sent: tuple[Submission, ...]) -> Answer:
+def _answer(vote: Vote, sent: tuple[Submission, ...]) -> VoterAnswer:
     ballots = tuple(each.ballot for each in sent)[:MAX_BALLOTS]
-    return Answer(ballots=ballots, cited=vote.cited, error="" if ballots else vote.error)
+    return VoterAnswer(ballots=ballots, cited=vote.cited, error="" if ballots else vote.error)
 
 
 def _delay_late_ballot(asked: Asked, sent: tuple[Submission, ...]) -> None:

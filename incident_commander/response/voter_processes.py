@@ -23,7 +23,7 @@ from ..agents.panel import Vote
 from ..consensus.known_keys import UnusableKey, known_keys
 from ..consensus.poll import Submission
 from ..domain.ballot import VOTERS, Voter
-from .voter import HEADER_BYTES, KEY_VARIABLE, MAX_ANSWER_BYTES, Answer, Asked, BadVoterAnswer, read_answer
+from .voter import HEADER_BYTES, KEY_VARIABLE, MAX_ANSWER_BYTES, Asked, BadVoterAnswer, VoterAnswer, read_answer
 from .voting import Question, VoteResult, shown
 
 log = logging.getLogger(__name__)
@@ -98,7 +98,7 @@ class VoterProcesses:
         poll = question.poll
         timeout_seconds = (poll.deadline - poll.opened_at + self._grace).total_seconds()
         started_at, start = datetime.now(UTC), time.perf_counter()
-        answer, failure = Answer(), ""
+        answer, failure = VoterAnswer(), ""
         try:
             answer = read_answer(await _exchange(self._command(voter), raw, timeout_seconds, self._given.get(voter)))
         except VoterFailed as error:

@@ -17,7 +17,7 @@ SOON = timedelta(hours=1)
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class ScanResult:
     """What a scan has learned about a resource or a defect.
 
     Attributes:
@@ -32,7 +32,7 @@ class Reading:
 
 def readings_of(
     capacities: Sequence[Capacity], found_at: Mapping[str, datetime], now: datetime, changes: Sequence[Change]
-) -> dict[str, Reading]:
+) -> dict[str, ScanResult]:
     """Return a reading for each resource that is at risk now, or whose ID is in `found_at`."""
     readings = {}
     for each in capacities:
@@ -41,9 +41,9 @@ def readings_of(
             named = replace(each, series=replace(each.series, service=owner), subject=f"{each.subject} {claim}".strip())
         risk = (found := assess(named, now, changes)) and found.updated({"id": each.id})
         if since := found_at.get(each.id):
-            readings[each.id] = Reading(risk, has_crossed(each, since), _known_until(each, since))
+            readings[each.id] = ScanResult(risk, has_crossed(each, since), _known_until(each, since))
         elif risk is not None:
-            readings[each.id] = Reading(risk)
+            readings[each.id] = ScanResult(risk)
     return readings
 
 

@@ -14,7 +14,7 @@ from ..domain.telemetry import Change, Window
 from ..response.workers import Workers
 from ..store import Database
 from ..store.risks import forget_outcomes, open_risks, unscored_risks
-from .assessing import Reading, needs_second_sighting, readings_of
+from .assessing import ScanResult, needs_second_sighting, readings_of
 from .coverage import covered
 from .reading import HISTORY, MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
 from .tracking import MISSES_TO_LEAVE, track
@@ -106,7 +106,7 @@ class Scanner:
             found = {each.id for each in read.found}
             again = tuple({each.locator: None for each in known if each.defect is None and each.id not in found})
             capacities = (*read.found, *(await port.capacities_of(again, window) if again else ()))
-        readings = {risk.id: Reading(risk) for risk in (risk_of_defect(each, name, now) for each in read.defects)}
+        readings = {risk.id: ScanResult(risk) for risk in (risk_of_defect(each, name, now) for each in read.defects)}
         found_at, changes = {each.id: each.found_at for each in known}, await self._changes(window)
         for start in range(0, len(capacities), RESOURCES_AT_ONCE):
             await self._make_way(patience)
@@ -122,10 +122,10 @@ class Scanner:
             return done.updated({"cursor": read.cursor, "seen": ids, "seen_earlier": last.seen_earlier})
         return done.updated({"seen_earlier": ids})
 
-    async def _store(self, known: Sequence[TrackedRisk], readings: dict[str, Reading], now: datetime) -> None:
+    async def _store(self, known: Sequence[TrackedRisk], readings: dict[str, ScanResult], now: datetime) -> None:
         async with self.database.read() as unit:
             hidden = await covered(unit, [each.risk for each in readings.values() if each.risk])
-        for key, reading in ({each.id: Reading() for each in known} | readings).items():
+        for key, reading in ({each.id: ScanResult() for each in known} | readings).items():
             await asyncio.sleep(0)  # SQLite is used in the event loop, and a page must not wait for the write lock
             async with self.database.write() as unit:
                 await track(unit, key, reading, now, is_covered=key in hidden)

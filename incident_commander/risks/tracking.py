@@ -7,7 +7,7 @@ from ..domain.risk import Risk, RiskStatus, TrackedRisk
 from ..store import Unit
 from ..store.manual_changes import append
 from ..store.risks import add_outcome, delete_risk, open_risk, put_risk
-from .assessing import Reading
+from .assessing import ScanResult
 
 PREVENTED_PROBABILITY = 0.8
 MISSES_TO_LEAVE = 3
@@ -19,7 +19,7 @@ _ACTOR = "prediction"
 _RECORDED = {"id", "service", "metric", "subject", "what", "expected_at", "probability", "status", "fixed_by"}
 
 
-async def track(unit: Unit, risk_id: str, reading: Reading, now: datetime, *, is_covered: bool = False) -> None:
+async def track(unit: Unit, risk_id: str, reading: ScanResult, now: datetime, *, is_covered: bool = False) -> None:
     """Store, update or score a risk. `is_covered` says that an open incident is about the same problem."""
     before = await open_risk(unit.values, risk_id)
     if before is None:
@@ -44,7 +44,7 @@ async def track(unit: Unit, risk_id: str, reading: Reading, now: datetime, *, is
         await put_risk(unit.values, risk)
 
 
-def _updated(risk: TrackedRisk, reading: Reading) -> TrackedRisk:
+def _updated(risk: TrackedRisk, reading: ScanResult) -> TrackedRisk:
     if (new := reading.risk) is None:
         misses = min(risk.misses + 1, MISSES_TO_LEAVE)
         stays = risk.is_listed and misses < MISSES_TO_LEAVE and risk.fixed_at is None
@@ -62,7 +62,7 @@ def _was_fixed(risk: TrackedRisk) -> bool:
     return risk.fixed_at is not None and risk.fixed_at <= (risk.due_at or _deadline(risk))
 
 
-def _status(risk: TrackedRisk, reading: Reading, now: datetime) -> RiskStatus:
+def _status(risk: TrackedRisk, reading: ScanResult, now: datetime) -> RiskStatus:
     if reading.has_crossed:
         return "came_true"
     due, is_likely = risk.due_at or _deadline(risk), False

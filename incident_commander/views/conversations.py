@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Self
 from ..access import Operator
 from ..domain.base import Value
 from ..domain.incident import Incident
-from ..domain.questions import LONGEST_QUESTION, Answer, Exchange, Fact, Inquiry, ModelReply
+from ..domain.questions import LONGEST_QUESTION, Exchange, Fact, Inquiry, LocalAnswer, ModelReply
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..store import Database, Unit
@@ -98,7 +98,7 @@ class Conversations:
         The last item is the final answer.
         """
         if refusal := _refusal(question):
-            yield Exchange(id=secrets.token_hex(8), question=_plain(question[:80]), stored=Answer(text=refusal))
+            yield Exchange(id=secrets.token_hex(8), question=_plain(question[:80]), stored=LocalAnswer(text=refusal))
             return
         question = _plain(question)
         asked = Exchange(id=secrets.token_hex(8), question=question, stored=search(question, data))

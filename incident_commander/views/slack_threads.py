@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 
 from ..domain.base import IncidentId, JsonObject, utc_now
-from ..domain.questions import Answer, Exchange
+from ..domain.questions import Exchange, LocalAnswer
 from ..paging.channels import SlackOverHttps, SlackRefused
 from ..paging.channels.slack import Posted
 from ..paging.incident_text import page_of
@@ -164,4 +164,4 @@ async def _link_named(unit: Unit, mention: Mention) -> IncidentId | None:
 
 
 def _notice(text: str) -> Exchange:
-    return Exchange(id="", question="", stored=Answer(text=text))
+    return Exchange(id="", question="", stored=LocalAnswer(text=text))

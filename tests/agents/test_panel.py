@@ -12,7 +12,7 @@ from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.agents.case import Case
 from incident_commander.agents.panel import vote, votes
 from incident_commander.agents.resolution import propose, tell_a_person
-from incident_commander.agents.sharing import Reading, reconsider
+from incident_commander.agents.sharing import MethodJudgement, reconsider
 from incident_commander.domain.ballot import VOTERS, Judgement, Voter
 from incident_commander.domain.findings import Evidence
 from incident_commander.domain.plan import Plan
@@ -126,7 +126,7 @@ def test_an_observation_counts_although_its_numbers_are_others_a_moment_later() 
 
 
 def test_its_own_evidence_leads_a_voter_where_one_other_speaks_against_it() -> None:
-    readings: dict[Voter, Reading] = {
+    readings: dict[Voter, MethodJudgement] = {
         "detection": reading("detection", 0.8),
         "diagnosis": reading("diagnosis", 0.2),
     }
@@ -154,7 +154,7 @@ def test_who_has_nothing_of_its_own_to_judge_by_abstains_in_the_second_round_too
 TWO = (plan("rollback", "checkout", "bad_deploy", reference="4f2a9c"), tell_a_person())
 
 
-def reading(voter: Voter, first: float) -> Reading:
+def reading(voter: Voter, first: float) -> MethodJudgement:
     """A voter's that scores the first of two plans so, and cites one observation of its own."""
     choice = TWO[0 if first >= 0.5 else 1].digest
     seen = Evidence(signal="metrics", what=f"as {voter} reads it", when=NOW, weight=1.0, provenance=SIMULATED)
@@ -166,4 +166,4 @@ def reading(voter: Voter, first: float) -> Reading:
         evidence=(seen.reference(),),
         choice_without_models=choice,
     )
-    return Reading(judgement, (seen,))
+    return MethodJudgement(judgement, (seen,))

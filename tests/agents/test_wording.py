@@ -8,7 +8,7 @@ from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.agents.panel import votes
 from incident_commander.agents.plan_reason import plan_reason
 from incident_commander.agents.resolution import propose
-from incident_commander.agents.sharing import Reading, reconsider
+from incident_commander.agents.sharing import MethodJudgement, reconsider
 from incident_commander.domain.findings import FaultKind
 from incident_commander.domain.texts.fault_texts import cause_phrase, fault_text
 from incident_commander.domain.texts.wording import mentions_metric
@@ -52,7 +52,10 @@ def test_two_lines_of_one_log_template_count_as_the_same_observation() -> None:
         diagnosis.cited[0].updated({"what": f'search logged 9 lines like "{line}".'})
         for line in ("queue full request=ab12", "queue full request=f9c", "disk full request=ab12")
     )
-    readings = {"detection": Reading(detection.judgement, ()), "diagnosis": Reading(diagnosis.judgement, (seen,))}
+    readings = {
+        "detection": MethodJudgement(detection.judgement, ()),
+        "diagnosis": MethodJudgement(diagnosis.judgement, (seen,)),
+    }
     assert reconsider("detection", PLANS, readings, [cited])[1] == (seen,)
     assert reconsider("detection", PLANS, readings, [other])[1] == ()
 

@@ -106,7 +106,7 @@ def as_the_fault_says(fault: VoterFault, voter: str, keys: str, directory: str) 
     from incident_commander.agents import panel
     from incident_commander.consensus.keys import key_source, load_key
     from incident_commander.domain.ballot import VOTERS
-    from incident_commander.response.voter import Answer, Asked
+    from incident_commander.response.voter import Asked, VoterAnswer
     from incident_commander.response.voting import answer
 
     asked: Asked = pickle.loads(sys.stdin.buffer.read())
@@ -114,7 +114,7 @@ def as_the_fault_says(fault: VoterFault, voter: str, keys: str, directory: str) 
     question = replace(asked.question, faults={own: fault})
     key = load_key(key_source(keys, Path(directory)), own, Path(directory))
     vote, sent = answer(panel.vote(own, question.case, question.plans, question.shared), question, key.signer)
-    write(Answer(ballots=tuple(each.ballot for each in sent), cited=vote.cited).model_dump_json().encode())
+    write(VoterAnswer(ballots=tuple(each.ballot for each in sent), cited=vote.cited).model_dump_json().encode())
 
 
 if __name__ == "__main__":

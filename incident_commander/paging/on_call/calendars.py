@@ -9,7 +9,7 @@ from pydantic import AliasPath, BaseModel, Field, SecretStr, ValidationError
 from ...domain.base import UtcDatetime
 from ..schedules.ical_events import MOST_SHIFTS, shifts_in
 from ..schedules.ical_text import split_calendar
-from ..schedules.shifts import AHEAD, BEHIND, CalendarUnreadable, Reading, Shift
+from ..schedules.shifts import AHEAD, BEHIND, CalendarShifts, CalendarUnreadable, Shift
 
 TIMEOUT_SECONDS = 10.0
 """The timeout for one request, including its redirects."""
@@ -21,7 +21,7 @@ MOST_REDIRECTS = 5
 _LOOPBACK = ("127.0.0.1", "localhost")
 
 
-async def read_ical(address: str, now: datetime, time_zone: str | None = None) -> Reading:
+async def read_ical(address: str, now: datetime, time_zone: str | None = None) -> CalendarShifts:
     """Download a calendar and return its shifts for the period around `now`.
 
     Args:
@@ -42,7 +42,7 @@ async def read_ical(address: str, now: datetime, time_zone: str | None = None) -
         ) from None
 
 
-async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: datetime) -> Reading:
+async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: datetime) -> CalendarShifts:
     """Return the shifts of a PagerDuty schedule for the period around `now`.
 
     Raises:
@@ -86,7 +86,7 @@ async def read_pagerduty(api: str, token: SecretStr | None, schedule: str, now: 
             raise CalendarUnreadable(f"the response from {url.host} is not a schedule") from error
     # A shift is listed once for each escalation policy and level that uses the schedule.
     shifts = (Shift(start=each.start or since, end=each.end or until, names=each.user.names) for each in found)
-    return Reading(shifts=tuple(dict.fromkeys(shifts)))
+    return CalendarShifts(shifts=tuple(dict.fromkeys(shifts)))
 
 
 class _User(BaseModel):

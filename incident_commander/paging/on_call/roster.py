@@ -20,7 +20,7 @@ from ..schedules.matching import Matched, matched
 from ..schedules.mistakes import people_without_shifts
 from ..schedules.model import LONGEST_TURN, Schedule
 from ..schedules.rotation import rotation_covers
-from ..schedules.shifts import AHEAD, BEHIND, CalendarUnreadable, Reading
+from ..schedules.shifts import AHEAD, BEHIND, CalendarShifts, CalendarUnreadable
 from ..schedules.turns import Cover, Turn, turns_of
 from ..schedules.wording import gaps_text
 from .calendars import read_ical, read_pagerduty
@@ -68,7 +68,7 @@ class OnCall:
         self.revision = 0
         self._folder = folder
         self._pagerduty = (pagerduty_api, pagerduty_token)
-        self._readings: dict[str, Reading | None] = {}
+        self._readings: dict[str, CalendarShifts | None] = {}
         self._tried: set[str] = set()
         self._matched: dict[str, Matched] = {}
         self._turns: dict[str, tuple[Turn, ...]] = {}
@@ -190,10 +190,10 @@ class OnCall:
     def _match(self, name: str) -> Matched:
         if name not in self._matched:
             names = {person: known.names for person, known in self.people.items()}
-            self._matched[name] = matched((self._reading(name) or Reading()).shifts, names, name)
+            self._matched[name] = matched((self._reading(name) or CalendarShifts()).shifts, names, name)
         return self._matched[name]
 
-    def _reading(self, name: str) -> Reading | None:
+    def _reading(self, name: str) -> CalendarShifts | None:
         if name not in self._readings:
             schedule = self.schedules[name]
             self._readings[name] = None if schedule.layers else load_copy(self._folder, name, schedule)
@@ -224,7 +224,7 @@ class OnCall:
             self._changed()
             await asyncio.to_thread(store_copy, self._folder, name, schedule, reading)
 
-    async def _read(self, schedule: Schedule, now: datetime) -> Reading:
+    async def _read(self, schedule: Schedule, now: datetime) -> CalendarShifts:
         if schedule.pagerduty:
             return await read_pagerduty(*self._pagerduty, schedule.pagerduty, now)
         main = await read_ical(schedule.ical, now, schedule.time_zone)
@@ -235,4 +235,4 @@ class OnCall:
         except CalendarUnreadable as error:
             raise CalendarUnreadable(f"for 'ical_overrides', {error}") from error
         overrides = (shift.updated({"override": True}) for shift in second.shifts)
-        return Reading(shifts=(*main.shifts, *overrides), problems=(*main.problems, *second.problems))
+        return CalendarShifts(shifts=(*main.shifts, *overrides), problems=(*main.problems, *second.problems))

@@ -10,7 +10,7 @@ from pydantic import TypeAdapter, ValidationError
 from ...domain.base import Value
 from ...store.upkeep.private_files import written_whole
 from .model import Schedule
-from .shifts import Reading, Shift
+from .shifts import CalendarShifts, Shift
 
 log = logging.getLogger(__name__)
 
@@ -19,7 +19,7 @@ class _Copy(Value):
     """A stored calendar. `source` is a hash of the calendar's URLs, because the URLs are secret."""
 
     source: str
-    reading: Reading
+    reading: CalendarShifts
 
 
 _STORED: TypeAdapter[_Copy | tuple[Shift, ...]] = TypeAdapter(_Copy | tuple[Shift, ...])
@@ -30,7 +30,7 @@ def source_of(schedule: Schedule) -> str:
     return hashlib.sha256(f"{schedule.ical} {schedule.ical_overrides} {schedule.pagerduty}".encode()).hexdigest()
 
 
-def load_copy(folder: Path, name: str, schedule: Schedule) -> Reading | None:
+def load_copy(folder: Path, name: str, schedule: Schedule) -> CalendarShifts | None:
     """Return the last valid copy of a calendar, or None if there is no copy from the schedule's current URL."""
     try:
         stored = _STORED.validate_json(_path(folder, name).read_bytes())
@@ -39,12 +39,12 @@ def load_copy(folder: Path, name: str, schedule: Schedule) -> Reading | None:
     if isinstance(stored, _Copy):
         return stored.reading if stored.source == source_of(schedule) else None
     # Earlier versions stored only the shifts. They belong to the address that the schedule has at the upgrade.
-    reading = Reading(shifts=stored)
+    reading = CalendarShifts(shifts=stored)
     store_copy(folder, name, schedule, reading)
     return reading
 
 
-def store_copy(folder: Path, name: str, schedule: Schedule, reading: Reading) -> None:
+def store_copy(folder: Path, name: str, schedule: Schedule, reading: CalendarShifts) -> None:
     """Replace the stored copy. Errors are logged but not raised, because the copy is needed only after a restart."""
     try:
         with written_whole(_path(folder, name)) as file:

@@ -9,7 +9,7 @@ import recurring_ical_events
 
 from .ical_text import Block, CalendarText, Line
 from .ical_zones import Zones
-from .shifts import AHEAD, BEHIND, Attendee, CalendarUnreadable, Reading, Shift
+from .shifts import AHEAD, BEHIND, Attendee, CalendarShifts, CalendarUnreadable, Shift
 
 MOST_SHIFTS = 20_000
 
@@ -31,7 +31,7 @@ class _BadEvent(Exception):
     """A calendar event cannot be used. The message gives the reason."""
 
 
-def shifts_in(calendar: CalendarText, time_zone: str | None, now: datetime) -> Reading:
+def shifts_in(calendar: CalendarText, time_zone: str | None, now: datetime) -> CalendarShifts:
     """Return a calendar's shifts from one day before `now` until `now + AHEAD`.
 
     Raises:
@@ -60,7 +60,7 @@ def shifts_in(calendar: CalendarText, time_zone: str | None, now: datetime) -> R
     if skipped and len(skipped) >= len(calendar.events):
         raise CalendarUnreadable(f"the calendar has no shift that can be read. {skipped[0].removesuffix('.')}")
     problems = tuple(dict.fromkeys(filter(None, (*guesses, *skipped))))
-    return Reading(shifts=tuple(sorted(shifts, key=lambda shift: shift.start)), problems=problems)
+    return CalendarShifts(shifts=tuple(sorted(shifts, key=lambda shift: shift.start)), problems=problems)
 
 
 def _series(events: Sequence[Block]) -> Iterator[list[Block]]:

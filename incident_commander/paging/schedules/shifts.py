@@ -45,7 +45,7 @@ class Shift(Value):
     override: bool = False
 
 
-class Reading(Value):
+class CalendarShifts(Value):
     """The shifts that were read from a schedule's source.
 
     Attributes:

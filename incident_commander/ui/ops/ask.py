@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from ...domain.questions import LONGEST_QUESTION, Answer, Exchange, Fact, Statement
+from ...domain.questions import LONGEST_QUESTION, Exchange, Fact, LocalAnswer, Statement
 from ..components.commands import command
 from ..components.operator import hidden
 from ..components.panels import expandable, panel, rows
@@ -71,7 +71,7 @@ def _statement(statement: Statement) -> rx.Component:
     return rx.el.div(rx.el.p(statement.text), rows(statement.facts, _fact, class_name="reasons"))
 
 
-def _stored(answer: Answer) -> rx.Component:
+def _stored(answer: LocalAnswer) -> rx.Component:
     return rx.el.div(
         rx.el.p(answer.text),
         rx.cond(answer.command != "", command(answer.command, label="Suggested command")),

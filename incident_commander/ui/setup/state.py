@@ -34,7 +34,7 @@ _DECISIONS = {
 }
 
 
-class Outcome(Value):
+class SetupResult(Value):
     """The result of a test or a change: a summary sentence, the details, and a link to a page with more information."""
 
     step: str = ""
@@ -57,7 +57,7 @@ class SetupState(OperatorState):
     trouble: str = ""
     view: SetupView = SetupView()
     services: ServicesView = ServicesView()
-    outcome: Outcome = Outcome()
+    outcome: SetupResult = SetupResult()
     saves: int = 0
     token_origin: str = ""
     program: str = "incident-commander"
@@ -71,7 +71,7 @@ class SetupState(OperatorState):
     def enter(self) -> None:
         """Generate the configuration snippets, and determine how an admin signs in."""
         settings = access().identity.settings
-        self.origin, self.program, self.outcome = server_url(self.router), program(), Outcome()
+        self.origin, self.program, self.outcome = server_url(self.router), program(), SetupResult()
         self.token_origin = origin_of("operator_token") if settings.operator_token else ""
         self.is_local = is_loopback(urlsplit(self.origin).hostname or "")
         with_secret = bool(settings.alert_secrets)
@@ -94,10 +94,10 @@ class SetupState(OperatorState):
     async def connect_prometheus(self, form: Form) -> None:
         """Test the connection to Prometheus, and save it if the test succeeds."""
 
-        async def change(setup: Setup, by: str) -> Outcome:
+        async def change(setup: Setup, by: str) -> SetupResult:
             entered = (_field(form, name) for name in ("url", "token", "user", "password"))
             found = await setup.changes.connect_prometheus(by, *entered)
-            return Outcome(summary=f"Prometheus is saved. {found.summary if found else ''}")
+            return SetupResult(summary=f"Prometheus is saved. {found.summary if found else ''}")
 
         await _apply(self, "metrics", "save metrics", change)
 
@@ -105,9 +105,9 @@ class SetupState(OperatorState):
     async def disconnect_prometheus(self, form: Form) -> None:
         """Remove the saved Prometheus connection."""
 
-        async def change(setup: Setup, by: str) -> Outcome:
+        async def change(setup: Setup, by: str) -> SetupResult:
             await setup.changes.disconnect_prometheus(by)
-            return Outcome(summary="Prometheus is disconnected, and its credentials are deleted.")
+            return SetupResult(summary="Prometheus is disconnected, and its credentials are deleted.")
 
         await _apply(self, "metrics", "toast:disconnect", change)
 
@@ -115,10 +115,10 @@ class SetupState(OperatorState):
     async def add_channel(self, form: Form) -> None:
         """Send a test notification to a URL, and save the URL if the test succeeds."""
 
-        async def change(setup: Setup, by: str) -> Outcome:
+        async def change(setup: Setup, by: str) -> SetupResult:
             taken = tuple(setup.notifications.routing.named)
             added = await setup.changes.add_channel(by, _field(form, "url"), _field(form, "name"), taken=taken)
-            return Outcome(summary=f"{added.name} accepted a test notification and is saved.")
+            return SetupResult(summary=f"{added.name} accepted a test notification and is saved.")
 
         await _apply(self, "notifications", "save notifications", change)
 
@@ -126,9 +126,9 @@ class SetupState(OperatorState):
     async def remove_channel(self, form: Form) -> None:
         """Remove a saved channel."""
 
-        async def change(setup: Setup, by: str) -> Outcome:
+        async def change(setup: Setup, by: str) -> SetupResult:
             await setup.changes.remove_channel(by, _field(form, "name"))
-            return Outcome(summary=f"{_field(form, 'name')} is removed, and its URL is deleted.")
+            return SetupResult(summary=f"{_field(form, 'name')} is removed, and its URL is deleted.")
 
         await _apply(self, "notifications", "toast:remove channel", change)
 
@@ -153,10 +153,12 @@ class SetupState(OperatorState):
                 setattr(self, name, value)
 
 
-async def _apply(state: SetupState, step: str, control: str, work: Callable[[Setup, str], Awaitable[Outcome]]) -> None:
+async def _apply(
+    state: SetupState, step: str, control: str, work: Callable[[Setup, str], Awaitable[SetupResult]]
+) -> None:
     async def run(operations: Operations, by: str) -> str:
         async with state:
-            state.outcome = Outcome()
+            state.outcome = SetupResult()
         outcome = await work(operations.setup, by)
         await operations.setup.connections.reload()
         async with state:
@@ -168,11 +170,11 @@ async def _apply(state: SetupState, step: str, control: str, work: Callable[[Set
     await act(state, control, run)
 
 
-async def _test(step: str, form: Form, setup: Setup, by: str) -> Outcome:
+async def _test(step: str, form: Form, setup: Setup, by: str) -> SetupResult:
     match step:
         case "alerts":
             summary = "The test alert opened an incident, which was closed again. Nobody was notified."
-            return Outcome(summary=summary, href=incident_href(await setup.test_alerts(by)))
+            return SetupResult(summary=summary, href=incident_href(await setup.test_alerts(by)))
         case "metrics":
             return _discovered(await setup.test_metrics())
         case "notifications":
@@ -192,40 +194,40 @@ async def _test(step: str, form: Form, setup: Setup, by: str) -> Outcome:
     raise ValueError("There is no such step.")
 
 
-async def _change_services(form: Form, setup: Setup, by: str) -> Outcome:
+async def _change_services(form: Form, setup: Setup, by: str) -> SetupResult:
     coverage = setup.latest.coverage
     if "about" in form:
         name, about, value = (_field(form, name) for name in ("service", "about", "value"))
         claims = [correction_entry(name, about, value, coverage, file_of(setup.connections.sources))]
     elif "undo" in form:
         await setup.changes.undo(by, _field(form, "undo"))
-        return Outcome(summary="The change is undone.")
+        return SetupResult(summary="The change is undone.")
     elif _field(form, "shown") != digest_of(coverage):
         raise ValueError("The services have changed since they were shown. Review them and confirm again.")
     elif not (claims := unconfirmed(coverage, assumed=bool(form.get("assumed")))):
         raise ValueError("Only assumed calls are left. To confirm them, select the checkbox.")
     await setup.changes.state(by, claims)
-    return Outcome(summary=f"Saved: {claims[0]}." if len(claims) == 1 else f"You confirmed {len(claims)} items.")
+    return SetupResult(summary=f"Saved: {claims[0]}." if len(claims) == 1 else f"You confirmed {len(claims)} items.")
 
 
-def _discovered(found: Discovery) -> Outcome:
+def _discovered(found: Discovery) -> SetupResult:
     if not found.rows:
         raise ValueError("No metrics are connected yet.")
-    return Outcome(summary=found.summary, rows=tuple(row for row in found.rows if row.state != "ok"))
+    return SetupResult(summary=found.summary, rows=tuple(row for row in found.rows if row.state != "ok"))
 
 
-def _checked(rows: tuple[HealthRow, ...], if_empty: str) -> Outcome:
+def _checked(rows: tuple[HealthRow, ...], if_empty: str) -> SetupResult:
     if not rows:
         raise ValueError(if_empty)
     tested = [row for row in rows if not row.unproven]
     if not tested:
-        return Outcome(summary="No errors were found, but no connection could be tested.", rows=rows)
+        return SetupResult(summary="No errors were found, but no connection could be tested.", rows=rows)
     passed = sum(row.state == "ok" for row in tested)
     of_one = "The test passed." if passed else "The test failed."
-    return Outcome(summary=of_one if len(tested) == 1 else f"{passed} of {len(tested)} tests passed.", rows=rows)
+    return SetupResult(summary=of_one if len(tested) == 1 else f"{passed} of {len(tested)} tests passed.", rows=rows)
 
 
-async def _decisions(setup: Setup, service: str) -> Outcome:
+async def _decisions(setup: Setup, service: str) -> SetupResult:
     if not 0 < len(service) <= LONGEST:
         raise ValueError(f"Enter the name of a service, with at most {LONGEST} characters.")
     decided = await setup.test_actions(ServiceName(service))
@@ -234,7 +236,9 @@ async def _decisions(setup: Setup, service: str) -> Outcome:
         for key, (name, note) in _DECISIONS.items()
         if key in decided
     )
-    return Outcome(summary=f"If a root cause were confirmed in {service} now, the policy would decide this:", rows=rows)
+    return SetupResult(
+        summary=f"If a root cause were confirmed in {service} now, the policy would decide this:", rows=rows
+    )
 
 
 def _field(form: Form, name: str) -> str:

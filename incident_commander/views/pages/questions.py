@@ -9,7 +9,7 @@ from ...agents.event_text import event_text, prediction_words
 from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
 from ...domain.base import utc_now
-from ...domain.questions import Answer, Fact
+from ...domain.questions import Fact, LocalAnswer
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import changed_text
 from ...domain.texts.model_texts import opinion_text
@@ -67,31 +67,31 @@ def facts_of(data: IncidentData) -> list[Fact]:
     ]
 
 
-def search(question: str, data: IncidentData) -> Answer:
+def search(question: str, data: IncidentData) -> LocalAnswer:
     """Find the facts that best match the words of a question, giving rare words more weight.
 
     For questions about changes, also state the period that was checked.
     """
     facts, by = facts_of(data), "From a search of this incident's evidence"
     if _WHAT_TO_DO.search(question.lower()):
-        return Answer(text=_what_to_do(data), command=answers_view(data).command, by=by)
+        return LocalAnswer(text=_what_to_do(data), command=answers_view(data).command, by=by)
     if "change" not in _words(question):
         said = health_answer(question, data) or (_status(data) if _STATUS.search(question.lower()) else "")
         about = " ".join(services_in(question, data))
         found = ranked(f"{question} {about}", [fact for fact in facts if not fact.is_change])
-        return Answer(text=said or ("" if found else _NOTHING), by=by, facts=tuple(found[:MOST_CITED]))
+        return LocalAnswer(text=said or ("" if found else _NOTHING), by=by, facts=tuple(found[:MOST_CITED]))
     snapshot = data.snapshot
     services = {*data.record.incident.services, *(name for call in snapshot.calls for name in call)}
     asked = mentioned(question.lower(), services | {each.service for each in snapshot.changes if each.service})
     asked = asked or tuple(services_in(question, data))
     found = [fact for fact in facts if fact.is_change and (not asked or mentioned(fact.text, asked))]
     if snapshot.window is None or not (found or snapshot.all_changes):
-        return Answer(text="This is not known, because not all deploys and changes could be read.", by=by)
+        return LocalAnswer(text="This is not known, because not all deploys and changes could be read.", by=by)
     count, verb = text.counted(len(found), "change") if found else "No change", "were" if found[1:] else "was"
     day = "" if data.record.incident.traits.simulated else f"{snapshot.window.start:%d %b} "
     read = f"from {day}{snapshot.window.start:%H:%M} to {snapshot.window.end:%H:%M} UTC"
     said = f"{count} to {', '.join(asked) or 'any service'} {verb} recorded {read}. Other times were not checked."
-    return Answer(text=said, by=by, facts=tuple(found[:MOST_CITED]))
+    return LocalAnswer(text=said, by=by, facts=tuple(found[:MOST_CITED]))
 
 
 def ranked(question: str, facts: Sequence[Fact]) -> list[Fact]:
