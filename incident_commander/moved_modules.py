@@ -227,6 +227,7 @@ MOVED = {
     "ui.exhibits": "ui.recordings",
     "ui.operations": "views.operations",
     "ui.ops.board": "ui.ops.silences",
+    "ui.ops.insights": "ui.ops.ai",
 }
 """Maps old module paths to current ones, relative to this package.
 

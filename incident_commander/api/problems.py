@@ -3,6 +3,7 @@
 import logging
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from fastapi import FastAPI, Request
 from fastapi.exceptions import RequestValidationError
@@ -127,21 +128,8 @@ def map_errors(app: FastAPI) -> None:
     async def refused(_: Request, error: Refused) -> JSONResponse:
         return answer(error.status, error.fault)
 
-    @app.exception_handler(BadAlert)
-    async def bad_alert(_: Request, error: BadAlert) -> JSONResponse:
-        return answer(422, fault_of(error))
-
-    @app.exception_handler(TooManyAlerts)
-    async def too_many_alerts(_: Request, error: TooManyAlerts) -> JSONResponse:
-        return answer(413, fault_of(error))
-
-    @app.exception_handler(WrongContentType)
-    async def wrong_content_type(_: Request, error: WrongContentType) -> JSONResponse:
-        return answer(415, fault_of(error))
-
-    @app.exception_handler(Unverified)
-    async def unverified(_: Request, error: Unverified) -> JSONResponse:
-        return answer(403, fault_of(error))
+    for fault_type, status in ((BadAlert, 422), (TooManyAlerts, 413), (WrongContentType, 415), (Unverified, 403)):
+        app.exception_handler(fault_type)(partial(_bad_alert, status))
 
     @app.exception_handler(Unauthenticated)
     async def unauthenticated(request: Request, error: Unauthenticated) -> JSONResponse:
@@ -230,6 +218,10 @@ def map_errors(app: FastAPI) -> None:
             remedy="the request is not the cause; the server's log has the details",
         )
         return answer(500, fault)
+
+
+async def _bad_alert(status: int, _: Request, error: BadAlert) -> JSONResponse:
+    return answer(status, fault_of(error))
 
 
 def _allowed(app: FastAPI, path: str) -> str:

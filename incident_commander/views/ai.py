@@ -35,9 +35,6 @@ class AiState:
     incident: IncidentUsage | None = None
 
 
-NOTHING_ASKED = AiState()
-
-
 class AiServiceRow(Value):
     """One of the eight AWS services, or another endpoint.
 
@@ -116,7 +113,6 @@ class AiView(Value):
     day_tokens: BudgetView = BudgetView()
     counted: str = ""
     models_how: str = ""
-    insights_how: str = ""
     guardrails_how: str = ""
     memory_how: str = ""
 
@@ -136,7 +132,6 @@ def ai_view(state: AiState) -> AiView:
         models_how=""
         if any(each.name in ENDPOINT_SERVICES for each in state.services)
         else _how(state.services, "Nova"),
-        insights_how=_how(state.services, "Q Business"),
         guardrails_how=_how(state.services, "Guardrails"),
         memory_how=_how(state.services, "Agent memory"),
     )

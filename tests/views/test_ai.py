@@ -27,7 +27,6 @@ def test_all_eight_services_are_told_each_with_how_to_have_it_while_it_is_off() 
     assert {(row.state, row.state_text, row.asked) for row in view.services} == {("off", "Off", "")}
     assert all(row.how.startswith("To turn it on, set ") and "IC_AI" in row.how for row in view.services)
     assert "IC_AI_GUARDRAIL" in view.guardrails_how
-    assert "IC_Q_BUSINESS_APP_ID" in view.insights_how
     assert "IC_AGENTCORE_MEMORY_ID" in view.memory_how
     assert (view.summary, view.worlds, view.counted) == ("0 of 8 configured", (), "No calls yet.")
 
@@ -36,7 +35,7 @@ def test_what_is_on_needs_no_how_to() -> None:
     view = shown(ai="aws", q_business_app_id="a-1")
     on = {row.name for row in view.services if row.state == "ok"}
     assert on == {"Claude", "Nova", "Titan embeddings", "Q Business", "Strands"}
-    assert (view.models_how, view.insights_how) == ("", "")
+    assert view.models_how == ""
     assert "IC_AI_GUARDRAIL" in view.guardrails_how
     assert "IC_AI," not in view.guardrails_how
 

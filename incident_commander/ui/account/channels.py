@@ -4,8 +4,8 @@ import reflex as rx
 from reflex.event import EventHandler, passthrough_event_spec
 
 from ...paging.personal.service import LONGEST_NAME
-from ..components.dialogs import dialog, opener
-from ..components.operator import control_form, field, hidden, problem, submit
+from ..components.dialogs import opener
+from ..components.operator import field, form_dialog, hidden
 from ..components.panels import empty, panel, rows
 from .channels_state import CONTROL, ChannelsState, Form, PersonalRow
 
@@ -46,7 +46,8 @@ def personal_channels() -> rx.Component:
             rx.foreach(ChannelsState.templates, _address_opener),
             class_name="buttons",
         ),
-        _form(
+        form_dialog(
+            CONTROL,
             "address",
             "Save number or address",
             ChannelsState.add_address,
@@ -54,7 +55,8 @@ def personal_channels() -> rx.Component:
             field("Your number or address", "recipient", required=True, max_length=254, auto_capitalize="none"),
             rx.el.p("If this is a phone number, begin with its country code, such as +1.", class_name="muted"),
         ),
-        _form(
+        form_dialog(
+            CONTROL,
             "last-channel",
             "Remove your last channel",
             ChannelsState.remove,
@@ -75,7 +77,8 @@ def channel_templates() -> rx.Component:
             _template,
             empty("A template lets people add their own number or address on a service, such as SMS or email."),
         ),
-        _form(
+        form_dialog(
+            CONTROL,
             "template",
             "Save template",
             ChannelsState.put_template,
@@ -88,7 +91,8 @@ def channel_templates() -> rx.Component:
                 class_name="muted",
             ),
         ),
-        _form(
+        form_dialog(
+            CONTROL,
             "remove-template",
             "Remove template",
             ChannelsState.remove_template,
@@ -144,8 +148,3 @@ def _row(title: str, detail: str, *buttons: rx.Component, style: str = "muted") 
     return rx.el.li(
         rx.el.div(rx.el.strong(title), rx.el.p(detail, class_name=style)), rx.el.div(*buttons, class_name="buttons")
     )
-
-
-def _form(name: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
-    form = control_form(*fields, submit(title, CONTROL), on_submit=handler, reset=False)
-    return dialog(name, title, form, problem(CONTROL))

@@ -1,7 +1,6 @@
 """Builds the account page, where users manage their password, API tokens and sessions, and admins manage people."""
 
 import reflex as rx
-from reflex.event import EventHandler
 
 from ...access import passwords
 from ...access.accounts import LONGEST_TOKEN_DAYS
@@ -10,8 +9,8 @@ from ...access.rights import RIGHTS
 from ..components.badges import chip
 from ..components.browser import Arrival
 from ..components.chrome import page
-from ..components.dialogs import dialog, opener
-from ..components.operator import SIGNED_IN, closed, control_form, field, hidden, may, problem, submit
+from ..components.dialogs import opener
+from ..components.operator import SIGNED_IN, closed, field, form_dialog, hidden, may
 from ..components.panels import empty, panel, rows
 from ..operator import OperatorState
 from .channels import channel_templates, personal_channels
@@ -80,14 +79,16 @@ def _own() -> rx.Component:
             rows(AccountState.sessions, _credential, empty("Your sessions are managed by the sign-in proxy.")),
             name="sessions",
         ),
-        _form(
+        form_dialog(
+            CONTROL,
             "password",
             "Change password",
             AccountState.change_password,
             field("Current password", "old", type="password", required=True),
             field("New password", "new", type="password", required=True, min_length=passwords.SHORTEST),
         ),
-        _form(
+        form_dialog(
+            CONTROL,
             "token",
             "Create token",
             AccountState.create_token,
@@ -111,7 +112,8 @@ def _people() -> rx.Component:
     return panel(
         "People",
         rows(AccountState.everybody, _person, empty("Nobody has an account yet.")),
-        _form(
+        form_dialog(
+            CONTROL,
             "invite",
             "Create invitation",
             AccountState.invite,
@@ -122,8 +124,11 @@ def _people() -> rx.Component:
                 class_name="muted",
             ),
         ),
-        _form("roles", "Set roles", AccountState.set_roles, field("Name", "name", read_only=True), _roles()),
-        _form(
+        form_dialog(
+            CONTROL, "roles", "Set roles", AccountState.set_roles, field("Name", "name", read_only=True), _roles()
+        ),
+        form_dialog(
+            CONTROL,
             "revoke",
             "Revoke access",
             AccountState.revoke,
@@ -171,8 +176,3 @@ def _roles() -> rx.Component:
             class_name="muted",
         ),
     )
-
-
-def _form(name: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
-    form = control_form(*fields, submit(title, CONTROL), on_submit=handler, reset=False)
-    return dialog(name, title, form, problem(CONTROL))

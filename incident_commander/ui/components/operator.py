@@ -109,6 +109,12 @@ def control_form(
     return rx.el.form(*fields, on_submit=on_submit, reset_on_submit=reset, class_name="control-form", **attributes)
 
 
+def form_dialog(control: str, name: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
+    """Render a dialog with a control's form. `title` is also the label of the submit button."""
+    form = control_form(*fields, submit(title, control), on_submit=handler, reset=False)
+    return dialog(name, title, form, problem(control))
+
+
 def hidden(name: str, value: rx.Var[str] | str) -> rx.Component:
     """Render a hidden form field."""
     return rx.el.input(type="hidden", name=name, value=value, read_only=True)

@@ -1,10 +1,8 @@
 """The dialogs of the on-call page."""
 
 import reflex as rx
-from reflex.event import EventHandler
 
-from ..components.dialogs import dialog
-from ..components.operator import control_form, field, problem, submit
+from ..components.operator import field, form_dialog
 from .rows import EVERYBODY
 from .state import CONTROL, OnCallState
 
@@ -13,7 +11,8 @@ def dialogs() -> rx.Component:
     """Render the dialogs for overrides and calendars. The button that opens a dialog prefills its fields."""
     people = rx.foreach(OnCallState.people, lambda person: rx.el.option(person.name, value=person.name))
     return rx.fragment(
-        _form(
+        form_dialog(
+            CONTROL,
             "override",
             "Add the override",
             OnCallState.add_override,
@@ -39,7 +38,8 @@ def dialogs() -> rx.Component:
             field("Until", "ends", type="datetime-local", required=True),
             field("Reason (optional)", "reason", max_length=300),
         ),
-        _form(
+        form_dialog(
+            CONTROL,
             "remove-override",
             "Remove the override",
             OnCallState.remove_override,
@@ -47,15 +47,11 @@ def dialogs() -> rx.Component:
             field("Person", "who", read_only=True),
             field("Time", "when", read_only=True),
         ),
-        _form(
+        form_dialog(
+            CONTROL,
             "reset-links",
             "Reset all calendar links",
             OnCallState.reset_subscriptions,
             rx.el.p("All subscriptions stop updating, and everybody has to subscribe again with a new link."),
         ),
     )
-
-
-def _form(name: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
-    form = control_form(*fields, submit(title, CONTROL), on_submit=handler, reset=False)
-    return dialog(name, title, form, problem(CONTROL))
