@@ -117,7 +117,6 @@ def fault_of(bad: BadAlert) -> Fault:
 
 
 def answer(status: int, fault: Fault, headers: dict[str, str] | None = None) -> JSONResponse:
-    """Return an error response."""
     return JSONResponse(Problem(error=fault).model_dump(), status_code=status, headers=headers)
 
 

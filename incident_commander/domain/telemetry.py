@@ -66,7 +66,6 @@ class Window(Value):
 
     @property
     def seconds(self) -> float:
-        """The length of the window in seconds."""
         return (self.end - self.start).total_seconds()
 
 

@@ -93,7 +93,6 @@ class Changes:
         return entry
 
     async def remove_channel(self, by: str, name: str) -> None:
-        """Remove a saved notification channel."""
         self._require_unset("notify_urls")
         async with self.database.write() as unit:
             values = SavedValues(self.database, unit)

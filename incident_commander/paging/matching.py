@@ -42,7 +42,6 @@ class RouteCriteria:
 
     @classmethod
     def of(cls, alert: Alert) -> "RouteCriteria":
-        """Return the criteria of an alert."""
         about, services = identify(alert.labels), (alert.service,) if alert.service else ()
         environment = alert.environment or about.environment or ""
         places = places_of(environment, alert.namespace or about.namespace or "", about.scope)

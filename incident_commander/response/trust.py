@@ -100,7 +100,6 @@ class Trust:
             return await self._ladder.put(unit, action, world, level, by, reason)
 
     async def kill_switch(self) -> KillSwitch:
-        """Return the state of the kill switch."""
         async with self._database.read() as unit:
             return await kill_switch(unit)
 

@@ -65,7 +65,6 @@ class BacktestView(Value):
 
 
 async def backtest_views(database: Database, backtests: Backtests) -> tuple[BacktestView, ReportView]:
-    """Return the Backtest tab."""
     view, finished = await asyncio.to_thread(_newest, backtests)
     if not finished:
         return view, ReportView()
@@ -82,7 +81,6 @@ async def backtest_views(database: Database, backtests: Backtests) -> tuple[Back
 
 
 def shadow_view(report: Report) -> ReportView:
-    """Return the Shadow tab."""
     return _report_view(report, ("live", "ledger"), "", ())
 
 

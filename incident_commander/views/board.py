@@ -43,7 +43,6 @@ class AgentRow(Value):
 
 
 def figure_row(figure: Figure) -> FigureRow:
-    """Convert a figure to a row."""
     known = figure.value is not None and figure.provenance.available
     return FigureRow(
         name=figure.name[:1].upper() + figure.name[1:],

@@ -57,7 +57,6 @@ class LabelView(Value):
 
 
 def learning_view(learned: LocalWeights) -> LearningView:
-    """Return the learned weights, formatted for display."""
     labels = {
         each.incident: LabelRow(
             incident=each.incident, title=each.title, href=incident_href(each.incident), said=_said(each)

@@ -44,7 +44,6 @@ class Spent(Value):
 
     @property
     def cost(self) -> str:
-        """The cost as text."""
         if self.usd is None:
             return "unpriced"
         unpriced = f" and {counted(self.unpriced_calls, 'unpriced call')}" if self.unpriced_calls else ""

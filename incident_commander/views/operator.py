@@ -151,7 +151,6 @@ def approval_row(asked: PendingApproval) -> ApprovalRow:
 
 
 def kill_switch_view(switch: KillSwitch | None) -> KillSwitchView:
-    """Return the kill switch, formatted for display."""
     if switch is None:
         return KillSwitchView()
     at = text.date_time(switch.at) if switch.at else ""

@@ -159,7 +159,6 @@ def _compared(row: TrendRow, figure: Figure, earlier: Figure) -> TrendRow:
 
 
 def budget_row(budget: ErrorBudget) -> BudgetRow:
-    """Convert an error budget to a row."""
     state: Literal["met", "unmet", "unknown"] = (
         "unmet" if budget.used.low > 1 else "unknown" if budget.used.high > 1 else "met"
     )

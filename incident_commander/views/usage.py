@@ -94,7 +94,6 @@ class UsageReports:
         self._figures = self._figures_of(())
 
     async def report(self) -> UsageReport:
-        """Return the usage figures as of now."""
         async with self._database.read() as unit:
             spent = await unit.usage.spent(since=midnight(self._now()))
         return UsageReport(

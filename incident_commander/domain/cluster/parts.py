@@ -94,7 +94,6 @@ class Object(Part):
 
     @property
     def name(self) -> str:
-        """The name of the object."""
         return self.metadata.name
 
     @property

@@ -37,7 +37,6 @@ class Range(Value):
 
     @classmethod
     def total(cls, ranges: Iterable["Range"]) -> Self:
-        """Return the sum of the ranges."""
         parts = tuple(ranges)
         return cls(low=sum((r.low for r in parts), Decimal(0)), high=sum((r.high for r in parts), Decimal(0)))
 

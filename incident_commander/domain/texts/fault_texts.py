@@ -30,7 +30,6 @@ _TEXTS = TypeAdapter(dict[FaultKind, FaultText]).validate_python(
 
 
 def fault_text(fault: FaultKind) -> FaultText:
-    """Return the texts about a kind of fault."""
     return _TEXTS[fault]
 
 

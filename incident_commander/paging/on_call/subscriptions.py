@@ -23,7 +23,6 @@ class SubscriptionKeys:
     secret: str = field(repr=False)
 
     def of(self, schedule: str, person: str) -> str:
-        """Return the subscription key of a calendar."""
         return hmac.new(self.secret.encode(), json.dumps([schedule, person]).encode(), "sha256").hexdigest()[:32]
 
 

@@ -70,7 +70,6 @@ class PersonalChannels:
         return _working(self._entries.get(account.lower(), ()))
 
     def expired(self, account: str) -> list[ExpiredDevice]:
-        """Return an account's expired devices."""
         return [each for each in self._entries.get(account.lower(), ()) if isinstance(each, ExpiredDevice)]
 
     async def announce_expired(self, notifications: Notifications) -> None:

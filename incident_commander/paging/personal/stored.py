@@ -108,7 +108,6 @@ class Stored:
         return {}
 
     async def put_templates(self, templates: dict[str, Template]) -> None:
-        """Replace the channel templates."""
         await self._values.put(_TEMPLATES_NAME, _TEMPLATES.dump_json(tuple(templates.values())))
 
     async def key(self) -> PushKey | None:
@@ -118,7 +117,6 @@ class Stored:
         return None
 
     async def put_key(self, key: PushKey) -> None:
-        """Store the push key."""
         await self._values.put(_KEY_NAME, _KEY.dump_json(key))
 
     def _decrypted(self, account: str, encrypted: str) -> tuple[Entry, ...]:

@@ -56,7 +56,6 @@ async def stored_revision(unit: Unit) -> int:
 
 
 async def read_routes(database: Database, unit: Unit) -> StoredRoutes:
-    """Read the saved routes."""
     revision = await stored_revision(unit)
     try:
         versions = await EncryptedValues(database, unit).get(_NAME, _VERSIONS.validate_json)

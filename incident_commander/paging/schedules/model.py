@@ -96,7 +96,6 @@ class Layer(Value):
 
     @property
     def turn_days(self) -> int:
-        """The length of a turn in days."""
         return self.every * (7 if self.rotation == "weekly" else 1)
 
     @property

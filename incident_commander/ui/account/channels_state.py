@@ -84,7 +84,6 @@ class ChannelsState(OperatorState):
 
     @rx.event(background=True)
     async def remove(self, form: Form) -> None:
-        """Remove one of the viewer's channels."""
 
         async def change(channels: PersonalChannels, by: str, form: Form) -> str:
             await channels.remove(by, form["id"], confirmed=bool(form["confirmed"]))
@@ -104,7 +103,6 @@ class ChannelsState(OperatorState):
 
     @rx.event(background=True)
     async def remove_template(self, form: Form) -> None:
-        """Remove a channel template."""
 
         async def change(channels: PersonalChannels, by: str, form: Form) -> str:
             await channels.remove_template(form["name"], by, confirmed=bool(form["confirmed"]))

@@ -55,7 +55,6 @@ class AccountState(OperatorState):
 
     @rx.event(background=True)
     async def change_password(self, form: Form) -> None:
-        """Change the viewer's password."""
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             await access().identity.by_password(by, form["old"], self.router.session.client_ip)
@@ -92,7 +91,6 @@ class AccountState(OperatorState):
 
     @rx.event(background=True)
     async def invite(self, form: Form) -> None:
-        """Invite a person."""
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             link = account_url(access().identity.settings, await accounts.invite(form["name"], form["roles"], by))
@@ -106,7 +104,6 @@ class AccountState(OperatorState):
 
     @rx.event(background=True)
     async def set_roles(self, form: Form) -> None:
-        """Replace a person's roles."""
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             account = await accounts.set_roles(form["name"], form["roles"], by)
@@ -117,7 +114,6 @@ class AccountState(OperatorState):
 
     @rx.event(background=True)
     async def revoke(self, form: Form) -> None:
-        """Revoke a person's access."""
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             account = await accounts.revoke(form["name"], by)

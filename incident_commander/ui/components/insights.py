@@ -8,7 +8,6 @@ from .panels import empty, rows
 
 
 def insight(row: InsightRow) -> rx.Component:
-    """Render one answer."""
     return rx.el.div(
         rx.el.h3(row.label),
         rx.el.ul(rx.foreach(row.answered, _answered), class_name="ai-answered"),

@@ -54,7 +54,6 @@ def agents_tab() -> rx.Component:
 
 
 def agent_icon(name: str) -> rx.Component:
-    """Render the icon of an agent."""
     icons = ((agent, icon(sign)) for agent, (sign, _) in _LOOKS.items())
     return rx.el.span(rx.match(name, *icons, rx.fragment()), class_name="agent-icon")
 

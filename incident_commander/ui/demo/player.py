@@ -68,7 +68,6 @@ class PlayerState(rx.State):
 
     @rx.event()
     def pause(self) -> None:
-        """Pause the playback."""
         _stop(self)
 
     @rx.event()

@@ -20,7 +20,6 @@ LOOK_SECONDS = 5
 
 
 def on_call() -> rx.Component:
-    """Render the on-call page."""
     content = rx.el.div(
         rx.el.header(rx.el.h1("On call"), _transfer(), class_name="page-title"),
         rx.el.p(OnCallState.trouble, class_name="problem", role="alert"),

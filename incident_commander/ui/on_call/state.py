@@ -134,7 +134,6 @@ class OnCallState(OperatorState):
 
     @rx.event(background=True)
     async def remove_override(self, form: Form) -> None:
-        """Remove an override."""
 
         async def change(operations: Operations, by: str, form: Form) -> str:
             return f"The override for {(await operations.overrides.remove(by, form['id'])).person} was removed."

@@ -92,7 +92,6 @@ class ControlState(OperatorState):
 
     @rx.event(background=True)
     async def release_agent(self, form: Form) -> None:
-        """Release a voter from quarantine."""
 
         async def work(operations: Operations, by: str) -> str:
             voter = _choice(BY_VOTER, form, "voter")

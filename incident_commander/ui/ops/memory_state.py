@@ -36,7 +36,6 @@ class MemoryState(OperatorState):
 
     @rx.event(background=True)
     async def forget(self, form: dict[str, str]) -> None:
-        """Remove an incident from memory."""
 
         async def work(operations: Operations, by: str) -> str:
             incident = _incident(form)

@@ -43,7 +43,6 @@ def look_again() -> EventSpec:
 
 
 def silence_preview() -> rx.Component:
-    """Render the preview."""
     return rx.el.div(
         rx.el.strong(SilencePreviewState.summary),
         rx.el.ul(rx.foreach(SilencePreviewState.covered, lambda line: rx.el.li(line))),

@@ -13,7 +13,6 @@ from .state import LiveState
 
 
 def system() -> rx.Component:
-    """Render the System page."""
     setup = panel(
         "Setup",
         rx.el.p("Connect and test your alerts, metrics, notifications and actions."),

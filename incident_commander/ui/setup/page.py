@@ -20,7 +20,6 @@ LOOK_SECONDS = 2
 
 
 def setup() -> rx.Component:
-    """Render the Setup page."""
     steps = rx.el.div(
         rx.el.p(SetupState.trouble, class_name="problem", role="alert"),
         rx.cond(SetupState.ready & ~IS_ADMIN, _sign_in()),

@@ -45,7 +45,6 @@ def services() -> rx.Component:
 
 
 def correction_dialog() -> rx.Component:
-    """Render the dialog for one correction."""
     names = rx.foreach(_VIEW.services, lambda row: rx.el.option(value=row.name))
     form = control_form(
         field("Service", "service", required=True),

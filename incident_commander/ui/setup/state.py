@@ -86,7 +86,6 @@ class SetupState(OperatorState):
 
     @rx.event(background=True)
     async def test(self, form: Form) -> None:
-        """Run the test of a step."""
         step = _field(form, "step")[:LONGEST]
         await _apply(self, step, f"test {step} {_field(form, 'name')[:LONGEST]}", lambda *of: _test(step, form, *of))
 
@@ -124,7 +123,6 @@ class SetupState(OperatorState):
 
     @rx.event(background=True)
     async def remove_channel(self, form: Form) -> None:
-        """Remove a saved channel."""
 
         async def change(setup: Setup, by: str) -> SetupResult:
             await setup.changes.remove_channel(by, _field(form, "name"))

@@ -11,7 +11,6 @@ from .state import TransparencyState
 
 
 def analytics() -> rx.Component:
-    """Render the Analytics tab."""
     return rx.fragment(
         rx.el.dl(rx.foreach(TransparencyState.analytics.figures, _figure), class_name="figures run-figures"),
         columns([_impact(), _signals()], [_durations(), _agreement(), _predictions()]),

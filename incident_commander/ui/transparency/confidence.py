@@ -13,7 +13,6 @@ from .state import TransparencyState
 
 
 def confidence() -> rx.Component:
-    """Render the Confidence tab."""
     return columns([_causes(), _doubts(), _gaps(), _held()], [_truth(), _agents(), _forecasts()])
 
 

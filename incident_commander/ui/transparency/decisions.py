@@ -22,7 +22,6 @@ _TAMPERINGS: tuple[tuple[Tampering, str], ...] = (
 
 
 def decisions() -> rx.Component:
-    """Render the Decisions tab."""
     return columns([_alternatives(), _ballots()], [_certificate(), _carried_out(), _course()])
 
 

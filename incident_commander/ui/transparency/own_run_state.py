@@ -98,7 +98,6 @@ class OwnRunState(SeedState, rx.State):
 
     @rx.event()
     def choose(self, scenario: str) -> None:
-        """Choose a scenario."""
         if not self.running and scenario in [each.name for each in self.scenarios]:
             self.scenario = scenario
 
@@ -127,7 +126,6 @@ class OwnRunState(SeedState, rx.State):
 
     @rx.event()
     def cancel(self) -> None:
-        """Stop the current run."""
         self._turn += 1
         self.running, self.lines, self.rounds = False, [], []
 

@@ -99,7 +99,6 @@ class WhatIfState(rx.State):
 
     @rx.event()
     def cancel(self) -> None:
-        """Stop the computation."""
         self._turn += 1
         self.busy = ""
 

@@ -22,7 +22,6 @@ _BRAND = "Incident Commander"
 
 
 def card_page(summary: Summary, offer: Offer) -> str:
-    """Return the card of an incident."""
     cause = f'<p class="cause">{_with_times(summary.cause, summary.began_at)}</p>' if summary.cause else ""
     symptom = f"<p>{escape(summary.symptom)}</p>" if summary.symptom else ""
     above = _heading(summary) + symptom + cause + (_plot(summary.plot) if summary.plot else "")

@@ -60,7 +60,6 @@ class IncidentLink(Value):
 
     @classmethod
     def to(cls, incident: Incident) -> Self:
-        """Return the link to an incident."""
         title = incident.title if len(incident.title) <= TITLE_LENGTH else f"{incident.title[:TITLE_LENGTH]}…"
         return cls(id=incident.id, title=title, practice=incident.traits.simulated)
 

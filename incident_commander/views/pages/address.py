@@ -107,7 +107,6 @@ class Address:
 
 
 def incident_href(incident: str, tab: str = "") -> str:
-    """Return the address of an incident's page."""
     return INCIDENTS + quote(_printable(incident), safe="") + (f"?tab={tab}" if tab else "")
 
 

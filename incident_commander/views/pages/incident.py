@@ -71,7 +71,6 @@ def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFT
 
 
 def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
-    """Return what one tab shows."""
     record, found = data.record, data.record.diagnosis
     match tab:
         case "now":

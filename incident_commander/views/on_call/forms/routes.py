@@ -48,7 +48,6 @@ def route_form(draft: Draft, subject: str) -> Form:
 
 
 def removal_of_route(draft: Draft, subject: str) -> Form:
-    """Return the change that removes a route."""
     return Form(f"Remove route {subject}", [], lambda _: draft.routes["routes"].pop(int(subject) - 1))
 
 

@@ -57,7 +57,6 @@ def removal_of_schedule(draft: Draft, name: str) -> Form:
 
 
 def removal_of_layer(draft: Draft, subject: str) -> Form:
-    """Return the change that removes a layer."""
     place, name, layers = _place(draft, subject)
     return Form(f"Remove layer {place} of {name}", [], lambda _: layers.__delitem__(place - 1))
 
