@@ -239,14 +239,18 @@ def test_a_rollback_is_opposed_if_it_would_undo_a_later_deployment(incident):
     case, plans = incident(found, "web", errors("web"))
     later = Change(at=NOW, service="web", kind="deploy", reference="web:8", summary="Deploy web:8")
     case = replace(case, observations=replace(case.observations, changes=(*case.observations.changes, later)))
-    assert "would undo the later deployment web:8" in panel.vote("resolution", case, plans).judgement.reason
+    judgement = panel.vote("resolution", case, plans).judgement
+    assert judgement.choice == plans[-1].digest != plans[0].digest
+    assert "would undo the later deployment web:8" in judgement.reason
 
 
 def test_a_restart_is_opposed_while_a_dependency_has_another_defect(incident):
     case, plans = incident(defect("web", Cure(action="restart", resource=WEB)), "web", errors("web"))
     other = SimpleNamespace(defect=defect("db", affected=("web",)), finding=SimpleNamespace(certainty=1.0))
     cures.Reading(case.observations).defects.append(other)
-    assert "because of another defect: db is broken" in panel.vote("prediction", case, plans).judgement.reason
+    judgement = panel.vote("prediction", case, plans).judgement
+    assert judgement.choice == plans[-1].digest != plans[0].digest
+    assert "because of another defect: db is broken" in judgement.reason
 
 
 def test_a_restored_setting_is_described_with_its_values_and_its_resource(incident):

@@ -102,6 +102,7 @@ async def test_an_ended_incident_is_not_acknowledged(shop):
     await shop.fire("Errors")
     await shop.resolve("Errors")
     assert "nothing to acknowledge" in (await shop.client.post(link_of(shop, "ana"))).text
+    assert (await shop.incident("Errors")).taken_by == ""
 
 
 async def test_a_test_page_is_sent_and_its_result_reported_and_recorded(shop):

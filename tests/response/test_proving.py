@@ -157,4 +157,7 @@ async def test_checks_do_not_wait_for_a_clock_that_was_set_back(tmp_path: Path) 
         await world.run("execute")
         world.clock.at -= timedelta(hours=4)
         await world.run("verify")
+        record = await world.record()
+        assert record.incident.status == "escalated"
+        assert record.latest("rollback.received") is not None
         assert "the clock was set back. The action was rolled back." in await reason(world)

@@ -51,7 +51,9 @@ async def test_a_bad_redirect_is_reported(tmp_path: Path, there: Site, to: str, 
 
 async def test_too_large_a_calendar_is_refused(tmp_path: Path, there: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(calendars, "MOST_BYTES", 10)
-    assert "answered with more than" in (await state(on_call_of(tmp_path, schedule(there))))[1]
+    people, problems = await state(on_call_of(tmp_path, schedule(there)))
+    assert people == ()
+    assert "answered with more than" in problems
 
 
 async def test_a_copy_is_used_only_if_there_is_one_from_the_same_address(tmp_path: Path, there: Site) -> None:
