@@ -248,9 +248,8 @@ def test_a_restart_is_opposed_while_a_dependency_has_another_defect(incident):
     case, plans = incident(defect("web", Cure(action="restart", resource=WEB)), "web", errors("web"))
     other = SimpleNamespace(defect=defect("db", affected=("web",)), finding=SimpleNamespace(certainty=1.0))
     cures.Reading(case.observations).defects.append(other)
-    judgement = panel.vote("prediction", case, plans).judgement
-    assert judgement.choice == plans[-1].digest != plans[0].digest
-    assert "because of another defect: db is broken" in judgement.reason
+    assert "because of another defect: db is broken" in panel.vote("prediction", case, plans).judgement.reason
+    assert panel.vote("prediction", case, plans).judgement.choice == plans[-1].digest != plans[0].digest
 
 
 def test_a_restored_setting_is_described_with_its_values_and_its_resource(incident):
