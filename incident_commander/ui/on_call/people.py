@@ -13,7 +13,6 @@ from .state import TEST, OnCallState
 
 
 def people_tab() -> rx.Component:
-    """Render the people and the shared channels."""
     reset = rx.cond(may("administer"), opener("Reset calendar links", "reset-links", "quiet-button"))
     return rx.fragment(
         panel(

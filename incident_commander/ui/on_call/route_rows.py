@@ -23,7 +23,6 @@ class RouteRow(Value):
 
 
 def route_row(route: Escalation) -> RouteRow:
-    """Convert a route to the row that the page shows."""
     if not route.steps:
         ending = "These alerts are muted, so nobody is paged."
     elif route.rounds is None:
