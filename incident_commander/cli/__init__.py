@@ -5,45 +5,69 @@ import gc
 import os
 import sys
 from collections.abc import Iterable
+from importlib import import_module
 
 import typer
 
-COMMANDS = (
-    "up",
-    "init",
-    "worker",
-    "secret-key",
-    "operator-token",
-    "kill-switch",
-    "people",
-    "alerts",
-    "notify",
-    "trust",
-    "backtest",
-    "shadow",
-    "memory",
-    "learning",
-    "knowledge",
-    "setup",
-    "deploy",
-    "migrate",
-    "backup",
-    "restore",
-    "build-pages",
-    "settings",
-    "doctor",
-    "diagnose",
-    "risks",
-    "incident",
-    "mcp",
-    "record-scenarios",
-    "scenario",
-    "report",
-    "demo",
-    "ledger",
-    "certificate",
-    "bench",
-)
+_COMMANDS = {
+    "up": (".up:up", "Start the server, which runs until you press Ctrl-C."),
+    "init": (".init:init", "Connect Prometheus and notifications, and write starter files."),
+    "worker": (".worker:worker", "Accept alerts, serve the API and respond to incidents, without the web interface."),
+    "secret-key": (".secret_key:secret_key", "Print a value for IC_SECRET_KEY."),
+    "operator-token": (
+        ".operator_token:operator_token",
+        "Show whether an operator token exists, or create a new one with --new.",
+    ),
+    "kill-switch": (".kill_switch:kill_switch", "Show the kill switch, or turn it on or off."),
+    "people": (".people:app", "Manage accounts, invitations and roles."),
+    "alerts": (".alerts:app", "See how an alert would be read, and check sender files."),
+    "notify": (".notify:app", "Send a test page, or explain who would be paged."),
+    "trust": (".trust:app", "Show and set how much autonomy each action has."),
+    "backtest": (".backtest:app", "Replay past alerts to see what the agents would have done."),
+    "shadow": (
+        ".backtest.shadow:shadow",
+        "Print what the agents would have done in real incidents if their trust level had allowed them to act.",
+    ),
+    "memory": (".memory:app", "Show and correct the memory of past incidents."),
+    "learning": (".learning:app", "Confirm or correct causes, and see the learned weights."),
+    "knowledge": (".knowledge:app", "Export ended incidents as articles for a knowledge base."),
+    "setup": (".setup:app", "Create AI resources, a dashboard and alarms in AWS."),
+    "deploy": (".deploy:deploy", "Apply the AWS stacks of a stage, upload the pages and run smoke tests."),
+    "migrate": (".up:migrate_command", "Migrate the database to the current schema."),
+    "backup": (".backup:backup", "Write the database, the key files and the archive to one file."),
+    "restore": (
+        ".backup:restore",
+        "Restore a backup to an empty SQLite or PostgreSQL database, and verify its ledger.",
+    ),
+    "build-pages": (
+        ".up:build_pages",
+        "Build the pages and the manual before the first start, for example in a container image.",
+    ),
+    "settings": (".settings:settings", "List every setting with its current value and its meaning."),
+    "doctor": (".doctor:doctor", "Check the configuration and all dependencies."),
+    "diagnose": (
+        ".diagnose:diagnose",
+        "Diagnose a recorded incident, or check a Kubernetes cluster or an AWS account.",
+    ),
+    "risks": (".risks:risks", "Scan the connected sources for resources that will run out, and for defects."),
+    "incident": (".incident:app", "Export a real incident as a case folder."),
+    "mcp": (
+        ".mcp:mcp",
+        "Serve a running server's MCP tools over stdio, with the permissions of the token in IC_API_TOKEN.",
+    ),
+    "record-scenarios": (
+        ".recordings:record_scenarios",
+        "Record the practice runs that the Demo and Transparency pages show, one file for each scenario and seed.",
+    ),
+    "scenario": (".scenario:app", "Run, record and replay incidents in a simulated company."),
+    "report": (".reports:app", "Write postmortems, executive reports and the status page."),
+    "demo": (".reports.demo:app", "Export a run of the Demo page as slides and a video."),
+    "ledger": (".ledger:app", "Verify and archive the ledger of events."),
+    "certificate": (".certificate:app", "Export the signed votes for a fix, and verify them offline."),
+    "bench": ("..bench:app", "Measure accuracy and speed."),
+}
+"""Where each command or group of commands is defined, and its summary, so that `--help` need not import it."""
+COMMANDS = tuple(_COMMANDS)
 
 
 def main() -> None:
@@ -54,8 +78,10 @@ def main() -> None:
     # Matrices here are small, and idle threads of BLAS would spin in every process.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     asked = sys.argv[1] if len(sys.argv) > 1 else ""
+    completing = any(name.endswith("_COMPLETE") for name in os.environ)  # the shell asks for completions
+    summaries_only = not completing and _COMMANDS.keys().isdisjoint(sys.argv[1:])
     try:
-        command_line([asked] if asked in COMMANDS else COMMANDS)()
+        command_line([asked] if asked in COMMANDS else COMMANDS, summaries_only=summaries_only)()
     except SystemExit:
         raise
     except tuple(_mistakes()) as error:
@@ -64,8 +90,11 @@ def main() -> None:
         raise SystemExit(2) from error
 
 
-def command_line(commands: Iterable[str] = COMMANDS) -> typer.Typer:
-    """Build the Typer application. Only the given commands are imported, because the server's libraries load slowly."""
+def command_line(commands: Iterable[str] = COMMANDS, *, summaries_only: bool = False) -> typer.Typer:
+    """Build the Typer application. Only the given commands are imported, because the server's libraries load slowly.
+
+    With `summaries_only`, no command is imported, and the application can only list them.
+    """
     app = typer.Typer(
         name="incident-commander",
         help="Incident Commander groups your alerts into incidents, finds their causes and runs the fixes you allow.",
@@ -76,146 +105,17 @@ def command_line(commands: Iterable[str] = COMMANDS) -> typer.Typer:
     # Without a callback, typer drops the name of a single command.
     app.callback()(lambda: None)
     for command in commands:
-        _add(app, command)
+        target, summary = _COMMANDS[command]
+        module, name = target.split(":")
+        if summaries_only:
+            found = typer.Typer() if name == "app" else lambda: None
+        else:
+            found = getattr(import_module(module, __name__), name)
+        if isinstance(found, typer.Typer):
+            app.add_typer(found, name=command, help=summary)
+        else:
+            app.command(command, help=found.__doc__ or summary)(found)
     return app
-
-
-def _add(app: typer.Typer, command: str) -> None:
-    match command:
-        case "up":
-            from .up import up
-
-            app.command(command)(up)
-        case "init":
-            from .init import init
-
-            app.command(command)(init)
-        case "worker":
-            from .worker import worker
-
-            app.command(command)(worker)
-        case "secret-key":
-            from .secret_key import secret_key
-
-            app.command(command)(secret_key)
-        case "operator-token":
-            from .operator_token import operator_token
-
-            app.command(command)(operator_token)
-        case "kill-switch":
-            from .kill_switch import kill_switch
-
-            app.command(command)(kill_switch)
-        case "people":
-            from . import people
-
-            app.add_typer(people.app, name=command, help="Manage accounts, invitations and roles.")
-        case "alerts":
-            from . import alerts
-
-            app.add_typer(alerts.app, name=command, help="See how an alert would be read, and check sender files.")
-        case "notify":
-            from . import notify
-
-            app.add_typer(notify.app, name=command, help="Send a test page, or explain who would be paged.")
-        case "trust":
-            from . import trust
-
-            app.add_typer(trust.app, name=command, help="Show and set how much autonomy each action has.")
-        case "backtest":
-            from . import backtest
-
-            app.add_typer(backtest.app, name=command, help="Replay past alerts to see what the agents would have done.")
-        case "shadow":
-            from .backtest.shadow import shadow
-
-            app.command(command)(shadow)
-        case "memory":
-            from . import memory
-
-            app.add_typer(memory.app, name=command, help="Show and correct the memory of past incidents.")
-        case "learning":
-            from . import learning
-
-            app.add_typer(learning.app, name=command, help="Confirm or correct causes, and see the learned weights.")
-        case "knowledge":
-            from . import knowledge
-
-            app.add_typer(knowledge.app, name=command, help="Export ended incidents as articles for a knowledge base.")
-        case "setup":
-            from . import setup
-
-            app.add_typer(setup.app, name=command, help="Create AI resources, a dashboard and alarms in AWS.")
-        case "deploy":
-            from .deploy import deploy
-
-            app.command(command)(deploy)
-        case "migrate":
-            from .up import migrate_command
-
-            app.command(command)(migrate_command)
-        case "backup" | "restore":
-            from .backup import backup, restore
-
-            app.command(command)(backup if command == "backup" else restore)
-        case "build-pages":
-            from .up import build_pages
-
-            app.command(command)(build_pages)
-        case "settings":
-            from .settings import settings
-
-            app.command(command)(settings)
-        case "doctor":
-            from .doctor import doctor
-
-            app.command(command)(doctor)
-        case "diagnose":
-            from .diagnose import diagnose
-
-            app.command(command)(diagnose)
-        case "risks":
-            from .risks import risks
-
-            app.command(command)(risks)
-        case "incident":
-            from . import incident
-
-            app.add_typer(incident.app, name=command, help="Export a real incident as a case folder.")
-        case "mcp":
-            from .mcp import mcp
-
-            app.command(command)(mcp)
-        case "record-scenarios":
-            from .recordings import record_scenarios
-
-            app.command(command)(record_scenarios)
-        case "scenario":
-            from . import scenario
-
-            app.add_typer(scenario.app, name=command, help="Run, record and replay incidents in a simulated company.")
-        case "report":
-            from . import reports
-
-            app.add_typer(reports.app, name=command, help="Write postmortems, executive reports and the status page.")
-        case "demo":
-            from .reports import demo
-
-            app.add_typer(demo.app, name=command, help="Export a run of the Demo page as slides and a video.")
-        case "ledger":
-            from . import ledger
-
-            app.add_typer(ledger.app, name=command, help="Verify and archive the ledger of events.")
-        case "certificate":
-            from . import certificate
-
-            app.add_typer(
-                certificate.app, name=command, help="Export the signed votes for a fix, and verify them offline."
-            )
-        case "bench":
-            from .. import bench
-
-            app.add_typer(bench.app, name=command, help="Measure accuracy and speed.")
 
 
 def _mistakes() -> dict[type[Exception], str]:
