@@ -1,18 +1,22 @@
 """Runs the server process of `up`. It is like `reflex run --env prod`, but works in any folder and builds only once."""
 
+import contextlib
 import gc
 import os
 import signal
 import sys
 import threading
 import time
+from functools import partial
+from pathlib import Path
 
 from starlette.types import ASGIApp
 
 from ..domain.settings import read_settings
 from ..process import KEEP_ALIVE_SECONDS, MOST_CONNECTIONS
-from ..ui.hosting.build import BASE_PLACEHOLDER, built_pages, fingerprint
-from ..ui.hosting.cache import BuildFailed, cache_folder
+from ..ui.hosting.build import BASE_PLACEHOLDER, built_pages, fingerprint, pages_folder
+from ..ui.hosting.cache import cache_folder
+from ..ui.hosting.pending import PendingPages, empty_build
 
 __all__ = ["fingerprint", "serve"]
 
@@ -20,7 +24,7 @@ _WATCH_SECONDS = 0.2
 
 
 def serve(host: str, port: int) -> None:
-    """Build the pages if needed, and run the server with the current folder's settings until a signal stops it."""
+    """Run the server with the current folder's settings until a signal stops it. Missing pages are built meanwhile."""
     # Analysis processes import the main module again, and need neither Granian nor Reflex.
     from granian.constants import Interfaces
     from granian.http import HTTP1Settings
@@ -28,13 +32,12 @@ def serve(host: str, port: int) -> None:
     from granian.server import Server
 
     os.environ.update(
-        REFLEX_WEB_WORKDIR=str(built_pages(cache_folder(read_settings()))),
         REFLEX_FRONTEND_PATH=BASE_PLACEHOLDER,
         REFLEX_BACKEND_HOST=host,
         REFLEX_BACKEND_PORT=str(port),
         REFLEX_ENV_MODE="prod",
     )
-    Server(
+    server = Server(
         "incident_commander",
         address=host,
         port=port,
@@ -44,10 +47,19 @@ def serve(host: str, port: int) -> None:
         # Granian has no limit for idle time of its own: it waits this long for the next request's headers.
         http1_settings=HTTP1Settings(header_read_timeout=KEEP_ALIVE_SECONDS * 1000),
         backpressure=MOST_CONNECTIONS,
-    ).serve(target_loader=_application, wrap_loader=False)
+    )
+    cache = cache_folder(read_settings())
+    is_built = os.path.exists(pages_folder(cache, os.environ))
+    with contextlib.ExitStack() as stack:
+        pages = built_pages(cache) if is_built else stack.enter_context(empty_build())
+        os.environ["REFLEX_WEB_WORKDIR"] = str(pages)
+        server.serve(target_loader=partial(_application, None if is_built else cache), wrap_loader=False)
 
 
-def _application() -> ASGIApp:
+def _application(build_into: Path | None) -> ASGIApp:
+    # The build starts in the worker, because a process that is forked during a build would keep its lock.
+    pending = PendingPages(build_into) if build_into else None
+
     from reflex.config import get_config
 
     from ..ui.hosting.config import in_project
@@ -58,6 +70,7 @@ def _application() -> ASGIApp:
         get_config()
     from ..incident_commander import app
 
+    app.pending = pending
     with in_project():
         return app()
 
@@ -74,7 +87,5 @@ if __name__ == "__main__":
     gc.set_threshold(100_000)  # for the imports; the app sets its own when it has started
     try:
         serve(os.environ["IC_HOST"], int(os.environ["IC_PORT"]))
-    except BuildFailed as error:
-        sys.exit(str(error))
     except KeyboardInterrupt:
         sys.exit(130)

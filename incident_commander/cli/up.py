@@ -9,6 +9,7 @@ import threading
 import time
 import urllib.error
 import urllib.request
+from http import HTTPStatus
 from pathlib import Path
 
 import typer
@@ -145,14 +146,14 @@ def _when_ready(server: "subprocess.Popen[bytes]", host: str, port: int, setting
     """Wait until the server is ready. Then print its address and suggested next steps, and build the manual."""
     shown = host if is_loopback(host) else "127.0.0.1" if host in ("0.0.0.0", "::") else host
     address = f"http://{f'[{shown}]' if ':' in shown else shown}:{port}"
-    while server.poll() is None:
-        try:
-            with urllib.request.urlopen(f"{address}/health", timeout=5):
-                break
-        except (urllib.error.URLError, OSError):
-            time.sleep(0.2)
-    else:
-        return
+    told = False
+    while (status := _status_of(f"{address}/")) in (None, HTTPStatus.SERVICE_UNAVAILABLE):
+        if server.poll() is not None:
+            return
+        if status and not told:
+            typer.echo(f"Alerts are accepted at {address}. The web pages are still being built.")
+            told = True
+        time.sleep(0.2)
     bound, address = address, (settings.backend_url or settings.public_url).rstrip("/") or address
     typer.echo(
         f"\nIncident Commander serves at {bound}\n"
@@ -168,3 +169,14 @@ def _when_ready(server: "subprocess.Popen[bytes]", host: str, port: int, setting
         "Ctrl-C stops it.\n"
     )
     _build_manual(settings)
+
+
+def _status_of(url: str) -> int | None:
+    """Return the status of the response to a GET request, or None if there is no response."""
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=5) as response:
+            return int(response.status)
+    except urllib.error.HTTPError as error:
+        return error.code
+    except OSError:
+        return None

@@ -45,7 +45,7 @@ from .transparency.what_if_state import WhatIfState
 
 def app_of(
     api: Starlette, settings: Settings | None = None, shortcut: Callable[[ASGIApp], ASGIApp] | None = None
-) -> rx.App:
+) -> HostedApp:
     """Create the Reflex app with all pages, and serve `api` on the same port.
 
     The `shortcut` middleware runs before Reflex's own.

@@ -1,6 +1,7 @@
 """The Reflex app with the hosting settings applied."""
 
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import reflex as rx
@@ -12,6 +13,7 @@ from starlette.types import ASGIApp
 from ...domain.settings import Settings
 from ..reflex_internals import allow_socket_origins, is_prod_mode, routes_of
 from .config import in_project
+from .pending import PendingPages
 from .proxy import BehindProxy, KnownHosts
 from .static import StaticPages
 
@@ -22,6 +24,8 @@ class HostedApp(rx.App):
     settings: Settings
     shortcut: Callable[[ASGIApp], ASGIApp] | None
     """Middleware that answers some requests before Reflex sees them."""
+    pending: PendingPages | None = None
+    """The build in progress, if the server started without built pages."""
 
     def __post_init__(self) -> None:
         with in_project():
@@ -38,7 +42,8 @@ class HostedApp(rx.App):
         config.frontend_path = ""
         match routes := routes_of(self):
             case [*_, Mount(name="frontend", app=StaticFiles(directory=Path() as folder))]:
-                pages = StaticPages(folder, self.settings.base_path, self.router)
+                load = partial(StaticPages, base_path=self.settings.base_path, route_of=self.router)
+                pages = self.pending.served_by(load) if self.pending else load(folder)
                 routes[-1] = Mount("", KnownHosts(pages, self.settings), name="frontend")
         return BehindProxy(self.shortcut(application) if self.shortcut else application, self.settings)
 

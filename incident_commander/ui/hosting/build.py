@@ -32,7 +32,7 @@ def built_pages(cache: Path, api_url: str = "") -> Path:
         BuildFailed: The pages are not in `cache` and could not be built.
     """
     variables = os.environ | ({"REFLEX_API_URL": api_url} if api_url else {})
-    pages = cache / "pages" / fingerprint(PACKAGE.parent, variables)[:16]
+    pages = pages_folder(cache, variables)
     if not pages.exists():
         print(f"Building the pages into {pages}, once for this version.", file=sys.stderr)
         with locked(cache / "tools/build.lock") as lock:
@@ -41,6 +41,11 @@ def built_pages(cache: Path, api_url: str = "") -> Path:
     if os.access(pages, os.W_OK):
         os.utime(pages)
     return pages
+
+
+def pages_folder(cache: Path, variables: Mapping[str, str]) -> Path:
+    """Return the folder of this version's pages, which exists only if they have been built."""
+    return cache / "pages" / fingerprint(PACKAGE.parent, variables)[:16]
 
 
 def fingerprint(checkout: Path, variables: Mapping[str, str]) -> str:
@@ -78,10 +83,12 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
     environment = {
         name: value
         for name, value in variables.items()
-        if name.startswith(_BUILD_VARIABLES) or not name.startswith(("IC_", "REFLEX_"))
+        if name.startswith(_BUILD_VARIABLES) or not name.startswith(("IC_", "REFLEX_", "__REFLEX_"))
     }
     environment |= node_environment(cache) | {
         "IC_CACHE_DIR": str(cache),
+        "NPM_CONFIG_AUDIT": "false",
+        "NPM_CONFIG_UPDATE_NOTIFIER": "false",
         "PYTHONPATH": str(PACKAGE.parent),
         "REFLEX_DIR": str(cache / "tools/reflex"),
         "REFLEX_FRONTEND_PATH": BASE_PLACEHOLDER,

@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import gc
 import os
 from typing import Any, Unpack
 
@@ -37,6 +38,7 @@ def reflex_config() -> rx.Config:
     options = command.params if command else {}
     if command and command.info_name in _BUILDING_COMMANDS and not options.get("backend_only"):
         os.environ.update(node_environment(cache_folder(settings)))
+        gc.set_threshold(100_000)  # compiling creates many objects that stay, which the collector would scan repeatedly
     # Reflex refuses a configured port that contradicts its options, and finds a free one if there is none.
     has_port = "port" in settings.model_fields_set or options.get("env") == "prod"
     overruled = options.get("frontend_only") or (options.get("env") == "prod" and options.get("frontend_port"))

@@ -61,7 +61,7 @@ def _installed(tools: Path) -> Path:
             if download.exists():
                 shutil.rmtree(download)
             pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-cache-dir", "--no-user", "--require-hashes"]
-            command = [*pip, "--only-binary=:all:", f"--target={download}", "-r", str(_PINNED)]
+            command = [*pip, "--no-compile", "--only-binary=:all:", f"--target={download}", "-r", str(_PINNED)]
             done = subprocess.run(command, capture_output=True, text=True, pass_fds=[lock])
             if done.returncode:
                 raise BuildFailed(
