@@ -45,8 +45,7 @@ def test_a_changed_setting(tmp_path, name, builds):
 def test_idle_connections_outlast_those_of_load_balancers(tmp_path):
     """tests/e2e/hosting/test_behind_proxy.py waits on real connections."""
     with (
-        patch.dict(os.environ),
-        patch("incident_commander.cli.server.built_pages", return_value=tmp_path),
+        patch.dict(os.environ, IC_CACHE_DIR=str(tmp_path)),
         patch("granian.server.Server") as server,
     ):
         serve("127.0.0.1", 8000)

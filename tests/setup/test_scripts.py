@@ -87,6 +87,30 @@ def test_setup_never_removes_a_folder_that_is_no_virtual_environment(tmp_path: P
     assert (checkout / ".venv" / "precious").exists()
 
 
+@pytest.mark.parametrize("uv_status", [0, 1], ids=["uv works", "uv fails"])
+def test_setup_gives_pips_settings_to_uv_and_falls_back_to_pip(tmp_path, bin_folder, uv_status):
+    script, tools = tmp_path / "scripts/setup", tmp_path / ".venv/bin"
+    for folder in (script.parent, tools):
+        folder.mkdir(parents=True)
+    script.write_bytes((REPOSITORY / "scripts/setup").read_bytes())
+    (tmp_path / "settings").write_text(
+        ":env:.index-url='https://chosen.test/simple'\nglobal.index-url='https://overruled.test/simple'\n"
+        "global.cert='/our certificates.pem'\ninstall.proxy='http://proxy.test'\nglobal.find-links='\\n/a\\n/b'\n"
+    )
+    program(tools / "pip", f"# {tools}/python")
+    program(
+        tools / "python", 'case $* in -c*) echo True ;; *"config list") cat settings ;; *) echo "$*" >>by-pip ;; esac'
+    )
+    settings = "$UV_DEFAULT_INDEX|$SSL_CERT_FILE|$HTTPS_PROXY|$UV_FIND_LINKS"
+    program(tools / "uv", f'echo "{settings}|$*" >>by-uv; exit {uv_status}')
+    done = run("bash", script, "server", env={"PATH": str(bin_folder)}, cwd=tmp_path)
+    assert done.returncode == 0, done.stderr
+    by_uv, pinned = (tmp_path / "by-uv").read_text(), "--require-hashes -r requirements.txt"
+    assert by_uv.startswith("https://chosen.test/simple|/our certificates.pem|http://proxy.test|/a,/b|")
+    assert pinned in by_uv
+    assert (pinned in (tmp_path / "by-pip").read_text()) == (uv_status != 0)
+
+
 def system_packages(tmp_path: Path, bin_folder: Path, *, user: int) -> subprocess.CompletedProcess[str]:
     (bin_folder / "id").unlink()
     program(bin_folder / "id", f"echo {user}")

@@ -74,6 +74,8 @@ class Installation:
         worker = Worker(f"http://127.0.0.1:{port}", group)
         probe = worker.url + ("/health" if altered else "/health/ready")
         group.wait_until(lambda: self.client.get(probe).is_success, START_SECONDS, "a worker that serves")
+        if "up" in arguments:
+            group.wait_until(lambda: self.client.get(f"{worker.url}/ops").status_code != 503, START_SECONDS, "pages")
         self.workers.append(worker)
         return worker
 

@@ -1,11 +1,13 @@
 """Builds the pages once for each version. A build contains no URL or setting, and is never modified afterwards."""
 
+import contextlib
 import hashlib
 import os
 import shutil
 import subprocess
 import sys
-from collections.abc import Mapping
+import tempfile
+from collections.abc import Iterator, Mapping
 from importlib.metadata import version
 from pathlib import Path
 
@@ -94,7 +96,8 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
         "REFLEX_FRONTEND_PATH": BASE_PLACEHOLDER,
     }
     command = [sys.executable, "-m", "reflex", "export", "--frontend-only", "--no-zip", "--loglevel", "warning"]
-    done = subprocess.run(command, cwd=project, env=environment, capture_output=True, text=True, pass_fds=[lock])
+    with contextlib.nullcontext() if reusable else _downloading_packages(project, environment):
+        done = subprocess.run(command, cwd=project, env=environment, capture_output=True, text=True, pass_fds=[lock])
     if done.returncode:
         raise BuildFailed(
             f"{done.stdout}{done.stderr}the pages could not be built; the build needs an npm registry "
@@ -102,6 +105,17 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
         )
     stamp.write_text(tools)
     return project / ".web"
+
+
+@contextlib.contextmanager
+def _downloading_packages(project: Path, environment: Mapping[str, str]) -> Iterator[None]:
+    """Fill npm's cache while Reflex compiles the pages. Reflex then installs the packages and reports any error."""
+    with tempfile.TemporaryDirectory(dir=project.parent) as folder:
+        shutil.copytree(project / "reflex.lock", folder, dirs_exist_ok=True)
+        command = ["npm", "ci", "--silent", "--ignore-scripts", "--legacy-peer-deps"]
+        with subprocess.Popen(command, cwd=folder, env=environment) as npm:
+            yield
+            npm.kill()
 
 
 def _publish(web: Path, pages: Path) -> None:

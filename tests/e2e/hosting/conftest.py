@@ -49,6 +49,8 @@ def start(tmp_path):
             log, env = tmp_path / f"{folder.name}-{uuid4()}.log", environment(**variables)
             group = stack.enter_context(ProcessGroup([*map(str, command)], log=log, cwd=folder, env=env))
             group.wait_until(lambda: httpx.get(ready, verify=False).is_success, START_SECONDS, ready)
+            page = re.sub(r"/health(/\w+)?$", "/ops", ready)
+            group.wait_until(lambda: httpx.get(page, verify=False).status_code != 503, START_SECONDS, "built pages")
             return group
 
         yield start
