@@ -93,6 +93,7 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
         "NPM_CONFIG_UPDATE_NOTIFIER": "false",
         "PYTHONPATH": str(PACKAGE.parent),
         "REFLEX_DIR": str(cache / "tools/reflex"),
+        "REFLEX_FRONTEND_COMPRESSION_FORMATS": ",",  # none, because the server compresses the files itself
         "REFLEX_FRONTEND_PATH": BASE_PLACEHOLDER,
     }
     command = [sys.executable, "-m", "reflex", "export", "--frontend-only", "--no-zip", "--loglevel", "warning"]
@@ -110,7 +111,7 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
 @contextlib.contextmanager
 def _downloading_packages(project: Path, environment: Mapping[str, str]) -> Iterator[None]:
     """Fill npm's cache while Reflex compiles the pages. Reflex then installs the packages and reports any error."""
-    with tempfile.TemporaryDirectory(dir=project.parent) as folder:
+    with tempfile.TemporaryDirectory(dir=project) as folder:
         shutil.copytree(project / "reflex.lock", folder, dirs_exist_ok=True)
         command = ["npm", "ci", "--silent", "--ignore-scripts", "--legacy-peer-deps"]
         with subprocess.Popen(command, cwd=folder, env=environment) as npm:

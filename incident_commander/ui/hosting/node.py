@@ -10,7 +10,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from .cache import BuildFailed, locked
+from ...domain.settings import read_settings
+from .cache import BuildFailed, cache_folder, locked
 
 _PINNED = Path(__file__).with_name("node-requirements.txt")
 _OLDEST = (22, 22)
@@ -77,3 +78,7 @@ def _installed(tools: Path) -> Path:
             node.rename(home)
             shutil.rmtree(download)
     return home / "bin"
+
+
+if __name__ == "__main__":  # scripts/up installs Node.js while the server starts
+    node_environment(cache_folder(read_settings()))
