@@ -9,7 +9,7 @@ from ..domain.base import IncidentId
 from ..response.people.action_items import ActionItem, action_items
 from ..response.stage_context import load_record
 from .incidents import IncidentKey
-from .operators import GUARDED, Acting
+from .operators import GUARDED, NO_INCIDENT, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -26,7 +26,7 @@ def action_items_router(services: ApiServices) -> APIRouter:
     router = APIRouter(
         prefix="/api/incidents/{incident_id}/action-items",
         tags=["incidents"],
-        responses={404: {"model": Problem, "description": "There is no such incident."}, 422: GUARDED[422]},
+        responses={**NO_INCIDENT, 422: GUARDED[422]},
     )
 
     @router.get("", summary="The open action items of the postmortem")

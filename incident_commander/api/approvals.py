@@ -3,7 +3,6 @@
 from typing import Literal, Self
 
 from fastapi import APIRouter, Request
-from fastapi.responses import JSONResponse
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from ..access import reason_of
@@ -13,7 +12,7 @@ from ..paging.decisions.teams import Responder
 from ..response.pending_approval import PendingApproval
 from .body import body_of, read_as
 from .incidents import IncidentKey
-from .operators import GUARDED, Acting
+from .operators import GUARDED, NO_INCIDENT, Acting
 from .problems import Problem
 from .services import ApiServices
 
@@ -79,17 +78,16 @@ def approvals_router(services: ApiServices) -> APIRouter:
     @router.post(
         "/api/incidents/{incident_id}/approval",
         status_code=202,
-        response_model=Answered,
         responses={
             **GUARDED,
             403: {"model": Problem, "description": "The policy does not allow this operator to answer."},
-            404: {"model": Problem, "description": "There is no such incident."},
+            **NO_INCIDENT,
             409: {"model": Problem, "description": "There is no open approval request for this plan."},
         },
         summary="Answer an approval request",
         openapi_extra=body_of(Answer),
     )
-    async def answer(incident_id: IncidentKey, request: Request, operator: Acting) -> JSONResponse:
+    async def answer(incident_id: IncidentKey, request: Request, operator: Acting) -> Answered:
         given = await read_as(Answer, request)
         channels = services.routing.channels_of(operator.name) if operator.has_account else ()
         await services.operations.approvals.answer(
@@ -103,13 +101,12 @@ def approvals_router(services: ApiServices) -> APIRouter:
             shown=given.shown,
             responder=Responder(operator.name, channels, operator.rights.within("respond")),
         )
-        answered = Answered(
+        return Answered(
             incident_id=incident_id,
             plan=given.plan,
             answer=given.answer,
             by=operator.name,
             timeline_url=f"/api/incidents/{incident_id}/timeline",
         )
-        return JSONResponse(answered.model_dump(), status_code=202)
 
     return router

@@ -13,8 +13,8 @@ from ..response.assignment import hand_over, release, take
 from ..response.people.assignees import UnknownPerson
 from .body import body_of, read_as
 from .incidents import IncidentKey
-from .operators import GUARDED, Acting
-from .problems import Problem, Refused
+from .operators import GUARDED, NO_INCIDENT, Acting, incident_refusals
+from .problems import Refused
 from .services import ApiServices
 
 LONGEST_NAME = 64
@@ -81,7 +81,6 @@ class Taken(BaseModel):
 def taking_router(services: ApiServices) -> APIRouter:
     """Create the routes `POST /api/incidents/{incident_id}/take`, `/hand-over` and `/release`."""
     router = APIRouter(tags=["incidents"])
-    missing: dict[int | str, dict[str, object]] = {404: {"model": Problem, "description": "There is no such incident."}}
 
     database, routing = services.database, services.routing
 
@@ -100,7 +99,7 @@ def taking_router(services: ApiServices) -> APIRouter:
 
     @router.post(
         "/api/incidents/{incident_id}/take",
-        responses={**GUARDED, **missing, 409: {"model": Problem, "description": "The incident has ended."}},
+        responses=incident_refusals("The incident has ended."),
         summary="Assign an incident to yourself or somebody else; escalation stops",
         openapi_extra=body_of(TakeAsked),
     )
@@ -113,11 +112,7 @@ def taking_router(services: ApiServices) -> APIRouter:
 
     @router.post(
         "/api/incidents/{incident_id}/hand-over",
-        responses={
-            **GUARDED,
-            **missing,
-            409: {"model": Problem, "description": "The incident has ended."},
-        },
+        responses=incident_refusals("The incident has ended."),
         summary="Page somebody else; escalation continues until somebody acknowledges",
         openapi_extra=body_of(HandOverAsked),
     )
@@ -133,7 +128,7 @@ def taking_router(services: ApiServices) -> APIRouter:
 
     @router.post(
         "/api/incidents/{incident_id}/release",
-        responses={**GUARDED, **missing},
+        responses={**GUARDED, **NO_INCIDENT},
         summary="Release an incident; escalation continues",
         openapi_extra=body_of(ReleaseAsked),
     )

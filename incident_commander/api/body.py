@@ -7,7 +7,6 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from email.message import Message
 from functools import cache, partial
-from types import TracebackType
 from typing import ClassVar, TypeVar
 from urllib.parse import unquote_to_bytes
 
@@ -150,9 +149,7 @@ class _Memory:
         _Memory.held -= self._own
         self._own = 0
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.release()
 
 

@@ -15,7 +15,7 @@ from ..domain.plan import ActionName, TrustLevel
 from ..domain.traits import World
 from .body import body_of, read_as
 from .incidents import IncidentKey
-from .operators import GUARDED, Acting
+from .operators import GUARDED, Acting, incident_refusals
 from .problems import Problem
 from .services import ApiServices
 
@@ -128,11 +128,7 @@ def controls_router(services: ApiServices) -> APIRouter:
 
     @router.post(
         "/api/incidents/{incident_id}/advice",
-        responses={
-            **GUARDED,
-            404: {"model": Problem, "description": "There is no such incident."},
-            409: {"model": Problem, "description": "The incident has no plan that was only recorded or recommended."},
-        },
+        responses=incident_refusals("The incident has no plan that was only recorded or recommended."),
         summary="Say whether a plan that was only recorded or recommended was right",
         openapi_extra=body_of(AdviceAsked),
     )

@@ -20,6 +20,7 @@ from ..store.model_opinions import model_conclusions
 from ..store.search.finding import LONGEST_SEARCH
 from ..views.limited import diagnosis_within, events_within, record_within
 from ..views.model.progress import investigations_at
+from .operators import NO_INCIDENT
 from .problems import Problem, Refused
 from .services import ApiServices
 
@@ -121,7 +122,6 @@ def incidents_router(services: ApiServices) -> APIRouter:
     router = APIRouter(
         tags=["incidents"], responses={422: {"model": Problem}, 503: {"model": Problem}}, dependencies=[Depends(hurry)]
     )
-    missing: dict[int | str, dict[str, object]] = {404: {"model": Problem, "description": "There is no such incident."}}
 
     @router.get("/api/incidents", summary="Incidents, the newest first")
     async def incidents(
@@ -158,7 +158,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
             concluded = await model_conclusions(unit, page)
         return IncidentPage(incidents=page, total=total, limit=limit, offset=offset, model_conclusions=concluded)
 
-    @router.get("/api/incidents/{incident_id}", responses=missing, summary="One incident")
+    @router.get("/api/incidents/{incident_id}", responses=NO_INCIDENT, summary="One incident")
     async def incident(request: Request, incident_id: IncidentKey) -> IncidentDetail:
         key = IncidentId(incident_id)
         async with services.database.read() as unit:
@@ -192,7 +192,9 @@ def incidents_router(services: ApiServices) -> APIRouter:
         )
 
     @router.get(
-        "/api/incidents/{incident_id}/timeline", responses=missing, summary="List an incident's events from the ledger"
+        "/api/incidents/{incident_id}/timeline",
+        responses=NO_INCIDENT,
+        summary="List an incident's events from the ledger",
     )
     async def timeline(
         request: Request,
@@ -211,7 +213,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
 
     @router.get(
         "/api/incidents/{incident_id}/certificate",
-        responses=missing,
+        responses=NO_INCIDENT,
         summary="Get the certificate of an incident's plan, which `certificate verify` can check offline",
     )
     async def certificate(

@@ -36,10 +36,7 @@ def _read(text: str, at: int, depth: int) -> tuple[JsonValue, int]:
         return _read_list(text, _skip(text, at + 1))
     if depth and text.startswith("{", at):
         return _read_object(text, _skip(text, at + 1), depth - 1)
-    try:
-        return _read_value(text, at)
-    except StopIteration as error:
-        raise JSONDecodeError("Expecting value", text, at) from error
+    return _read_value(text, at)
 
 
 def _read_list(text: str, at: int) -> tuple[JsonValue, int]:

@@ -12,7 +12,7 @@ from .controls import Reason
 from .incidents import IncidentKey
 from .manual import ReasonGiven
 from .memory import CorrectionAsked
-from .operators import GUARDED, Acting
+from .operators import GUARDED, Acting, incident_refusals
 from .problems import Problem
 from .services import ApiServices
 
@@ -34,11 +34,7 @@ def learning_router(services: ApiServices) -> APIRouter:
     """Create the routes under `/api/learning`."""
     router = APIRouter(tags=["learning"])
     learning = services.operations.learning
-    refusals: dict[int | str, dict[str, object]] = {
-        **GUARDED,
-        404: {"model": Problem, "description": "There is no such incident."},
-        409: {"model": Problem, "description": "It is a practice incident, or has nothing to confirm or withdraw."},
-    }
+    refusals = incident_refusals("It is a practice incident, or has nothing to confirm or withdraw.")
 
     @router.get(
         "/api/learning",

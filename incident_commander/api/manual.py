@@ -12,8 +12,7 @@ from ..response.manual import ManualControl
 from .body import body_of, read_as
 from .controls import Reason
 from .incidents import IncidentKey
-from .operators import GUARDED, Acting
-from .problems import Problem
+from .operators import Acting, incident_refusals
 from .services import ApiServices
 
 
@@ -50,14 +49,7 @@ class Requested(BaseModel):
 def manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
     """Create the routes `POST /api/incidents/{incident_id}/investigate`, `/close` and `/reopen`."""
     router = APIRouter(tags=["incidents"])
-    refusals: dict[int | str, dict[str, object]] = {
-        **GUARDED,
-        404: {"model": Problem, "description": "There is no such incident."},
-        409: {
-            "model": Problem,
-            "description": "The incident's status does not allow this, or it belongs to a practice run.",
-        },
-    }
+    refusals = incident_refusals("The incident's status does not allow this, or it belongs to a practice run.")
 
     @router.post(
         "/api/incidents/{incident_id}/investigate",

@@ -9,6 +9,7 @@ from ..access import Operator
 from ..access.identity import NAME_HEADER
 from .problems import Problem
 
+NO_INCIDENT: dict[int | str, dict[str, object]] = {404: {"model": Problem, "description": "There is no such incident."}}
 GUARDED: dict[int | str, dict[str, object]] = {
     400: {"model": Problem, "description": "The body is not JSON."},
     401: {"model": Problem, "description": "The token is missing or wrong, or the operator token has no name."},
@@ -42,3 +43,8 @@ async def admitted(
 
 
 Acting = Annotated[Operator, Depends(admitted)]
+
+
+def incident_refusals(conflict: str) -> dict[int | str, dict[str, object]]:
+    """Return the error responses of a route that changes an incident. `conflict` describes the status 409."""
+    return {**GUARDED, **NO_INCIDENT, 409: {"model": Problem, "description": conflict}}

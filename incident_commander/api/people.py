@@ -27,16 +27,12 @@ from ..store import Database
 from ..store.manual_changes import NotPossible
 from .body import M, body_of, read_as
 from .incidents import IncidentKey
-from .operators import GUARDED, Acting
-from .problems import Problem, Refused
+from .operators import Acting, incident_refusals
+from .problems import Refused
 from .services import ApiServices
 
 _INCIDENT = "/api/incidents/{incident_id}"
-REFUSALS: dict[int | str, dict[str, object]] = {
-    **GUARDED,
-    404: {"model": Problem, "description": "There is no such incident."},
-    409: {"model": Problem, "description": "The current state does not allow this. See the error for details."},
-}
+REFUSALS = incident_refusals("The current state does not allow this. See the error for details.")
 
 
 class Silences(BaseModel):

@@ -11,8 +11,7 @@ from ..ingest import merge, move, split
 from .body import body_of, read_as
 from .controls import Reason
 from .incidents import ID_PATTERN, IncidentKey
-from .operators import GUARDED, Acting
-from .problems import Problem
+from .operators import Acting, incident_refusals
 from .services import ApiServices
 
 MOST_ALERTS = 200
@@ -51,11 +50,7 @@ class MoveAsked(_Asked):
 def regrouping_router(services: ApiServices) -> APIRouter:
     """Create the routes `POST /api/incidents/{incident_id}/merge`, `/split` and `/alerts/{fingerprint}/move`."""
     router = APIRouter(tags=["incidents"])
-    refusals: dict[int | str, dict[str, object]] = {
-        **GUARDED,
-        404: {"model": Problem, "description": "There is no such incident."},
-        409: {"model": Problem, "description": "The alerts cannot be grouped like that."},
-    }
+    refusals = incident_refusals("The alerts cannot be grouped like that.")
 
     @router.post(
         "/api/incidents/{incident_id}/merge",

@@ -5,6 +5,7 @@ from fastapi import APIRouter
 from ..domain.base import IncidentId
 from ..views.usage import IncidentUsage, UsageReport
 from .incidents import IncidentKey
+from .operators import NO_INCIDENT
 from .problems import Problem
 from .services import ApiServices
 
@@ -23,7 +24,7 @@ def usage_router(services: ApiServices) -> APIRouter:
 
     @router.get(
         "/api/incidents/{incident_id}/usage",
-        responses={404: {"model": Problem, "description": "There is no such incident."}, 422: {"model": Problem}},
+        responses={**NO_INCIDENT, 422: {"model": Problem}},
         summary="All AI calls for one incident, and the rest of its budget",
     )
     async def usage_of(incident_id: IncidentKey) -> IncidentUsage:

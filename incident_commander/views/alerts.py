@@ -147,7 +147,6 @@ def link_rows(alerts: Sequence[Alert]) -> tuple[LinkRow, ...]:
 
 
 def firing_count(counts: RuleCounts) -> int:
-    """Return how many alerts are firing."""
     return sum(count for (_, _, status), count in counts.items() if status == "firing")
 
 

@@ -88,7 +88,6 @@ class Conversations:
             return await _read(unit, asker.conversation(incident))
 
     async def clear(self, incident: str, asker: Asker) -> None:
-        """Delete a conversation."""
         async with self._database.write() as unit:
             await unit.values.delete(asker.conversation(incident))
 

@@ -71,8 +71,6 @@ class QuorumView(Value):
 
 
 class PlanRow(Value):
-    """One candidate plan."""
-
     digest: str
     text: str
     addresses: str
@@ -262,12 +260,8 @@ def side_effect(action: ActionName, target: str) -> str:
 def action_view(record: IncidentRecord) -> ActionView:
     """Return the view of the action that carried out the certified plan."""
     tally, authorisation, approval = record.tally, record.authorisation, record.approval
-    requested, refused, receipt = (
-        record.latest("action.requested"),
-        record.latest("action.refused", "action.unknown"),
-        record.receipt,
-    )
-    chosen = record.chosen
+    requested, refused = record.latest("action.requested"), record.latest("action.refused", "action.unknown")
+    chosen, receipt = record.chosen, record.receipt
     view = ActionView(
         policy=text.as_sentence(current_wording(authorisation.reason)) if authorisation else "",
         approval=f"{text.sentence(approval.answer)} by {approval.by}: {approval.reason}".removesuffix(": ")
@@ -349,31 +343,27 @@ def _rollback(record: IncidentRecord) -> dict[str, str]:
 
 def check_rows(record: IncidentRecord) -> tuple[CheckRow, ...]:
     """Return the registered checks, with their results so far."""
-    outcomes: dict[Digest, CheckOutcome] = {
-        outcome.check.content_digest(): outcome for outcome in record.check_outcomes
-    }
+    outcomes = {outcome.check.content_digest(): outcome for outcome in record.check_outcomes}
     return tuple(_check(check, outcomes.get(check.content_digest())) for check in record.checks)
 
 
 def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
+    state: Literal["met", "unmet", "pending"] = "pending" if outcome is None else "met" if outcome.met else "unmet"
     if outcome is None:
-        observed, state = "", "pending"
+        observed = ""
     elif outcome.observed is None:
-        observed, state = "no data", "met" if outcome.met else "unmet"
+        observed = "no data"
     elif check.workload:
-        observed, state = text.counted(round(outcome.observed), "ready replica"), "met" if outcome.met else "unmet"
+        observed = text.counted(round(outcome.observed), "ready replica")
     else:
         observed = text.quantity(outcome.observed, text.check_unit(check))
-        state = "met" if outcome.met else "unmet"
-    return CheckRow.model_validate(
-        {
-            "text": text.check_text(check),
-            "state": state,
-            "state_text": {"met": "Passed", "unmet": "Failed", "pending": "Pending"}[state],
-            "observed": observed,
-            "reason": outcome.reason if outcome else "",
-            "guard": check.guard,
-        }
+    return CheckRow(
+        text=text.check_text(check),
+        state=state,
+        state_text={"met": "Passed", "unmet": "Failed", "pending": "Pending"}[state],
+        observed=observed,
+        reason=outcome.reason if outcome else "",
+        guard=check.guard,
     )
 
 

@@ -55,8 +55,6 @@ class CalibrationRow(Value):
 
 
 class MemoryRow(Value):
-    """One remembered incident."""
-
     incident: str
     title: str
     cause: str

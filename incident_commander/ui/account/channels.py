@@ -5,8 +5,8 @@ from reflex.event import EventHandler, passthrough_event_spec
 
 from ...paging.personal.service import LONGEST_NAME
 from ..components.dialogs import opener
-from ..components.operator import field, form_dialog, hidden
-from ..components.panels import empty, panel, rows
+from ..components.operator import checkbox, field, form_dialog, hidden
+from ..components.panels import empty, muted, panel, rows
 from .channels_state import CONTROL, ChannelsState, Form, PersonalRow
 
 
@@ -53,7 +53,7 @@ def personal_channels() -> rx.Component:
             ChannelsState.add_address,
             field("Channel", "template", read_only=True),
             field("Your number or address", "recipient", required=True, max_length=254, auto_capitalize="none"),
-            rx.el.p("If this is a phone number, begin with its country code, such as +1.", class_name="muted"),
+            muted("If this is a phone number, begin with its country code, such as +1."),
         ),
         form_dialog(
             CONTROL,
@@ -84,11 +84,10 @@ def channel_templates() -> rx.Component:
             ChannelsState.put_template,
             field("Template name", "name", required=True, max_length=LONGEST_NAME, placeholder="SMS"),
             field("Apprise URL", "url", type="password", required=True),
-            rx.el.p(
+            muted(
                 "Put {phone}, {email} or {id} in place of the recipient, as in ",
                 rx.el.code("twilio://SID:TOKEN@+14155550100/{phone}"),
                 ". The URL is never shown again.",
-                class_name="muted",
             ),
         ),
         form_dialog(
@@ -97,12 +96,8 @@ def channel_templates() -> rx.Component:
             "Remove template",
             ChannelsState.remove_template,
             field("Template name", "name", read_only=True),
-            rx.el.p("This also removes all numbers and addresses that use this template.", class_name="muted"),
-            rx.el.label(
-                rx.el.input(type="checkbox", name="confirmed"),
-                rx.el.span("Remove it even if it is somebody's last channel"),
-                class_name="tick",
-            ),
+            muted("This also removes all numbers and addresses that use this template."),
+            checkbox("Remove it even if it is somebody's last channel", name="confirmed"),
         ),
         name="channel-templates",
         aside=opener("New template", "template", name=""),

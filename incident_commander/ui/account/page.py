@@ -10,8 +10,8 @@ from ..components.badges import chip
 from ..components.browser import Arrival
 from ..components.chrome import page
 from ..components.dialogs import opener
-from ..components.operator import SIGNED_IN, closed, field, form_dialog, hidden, may
-from ..components.panels import empty, panel, rows
+from ..components.operator import SIGNED_IN, checkbox, closed, field, form_dialog, hidden, may
+from ..components.panels import empty, event_button, muted, panel, rows
 from ..operator import OperatorState
 from .channels import channel_templates, personal_channels
 from .phone import phone_sign_in
@@ -43,7 +43,7 @@ def _secret() -> rx.Component:
         name="secret",
         aside=rx.el.div(
             rx.el.button("Copy", type="button", class_name="primary", data_copy=AccountState.secret, auto_focus=True),
-            rx.el.button("Hide", type="button", class_name="secondary", on_click=AccountState.enter),
+            event_button("Hide", on_click=AccountState.enter),
             class_name="buttons",
         ),
     )
@@ -51,7 +51,7 @@ def _secret() -> rx.Component:
 
 def _own() -> rx.Component:
     scopes = (
-        rx.cond(may(right), rx.el.label(rx.el.input(type="checkbox", name=right), rx.el.span(right), class_name="tick"))
+        rx.cond(may(right), checkbox(right, name=right))
         for right in RIGHTS
         if right != "browse"  # which only the pages need
     )
@@ -103,7 +103,7 @@ def _credential(row: CredentialRow) -> rx.Component:
     button = rx.el.button("Revoke", type="submit", class_name="secondary")
     revoke = rx.el.form(hidden("id", row.id), button, on_submit=AccountState.end)
     return rx.el.li(
-        rx.el.div(rx.el.strong(row.title), rx.el.p(row.detail, class_name="muted")),
+        rx.el.div(rx.el.strong(row.title), muted(row.detail)),
         rx.cond(row.current, chip("This browser"), revoke),
     )
 
@@ -119,10 +119,7 @@ def _people() -> rx.Component:
             AccountState.invite,
             field("Name or email address", "name", required=True, max_length=64),
             _roles(),
-            rx.el.p(
-                "Inviting someone again resets their password, sessions, tokens and push devices.",
-                class_name="muted",
-            ),
+            muted("Inviting someone again resets their password, sessions, tokens and push devices."),
         ),
         form_dialog(
             CONTROL, "roles", "Set roles", AccountState.set_roles, field("Name", "name", read_only=True), _roles()
@@ -133,10 +130,7 @@ def _people() -> rx.Component:
             "Revoke access",
             AccountState.revoke,
             field("Name", "name", read_only=True),
-            rx.el.p(
-                "Their sessions and tokens stop working immediately. Their past actions stay in the ledger.",
-                class_name="muted",
-            ),
+            muted("Their sessions and tokens stop working immediately. Their past actions stay in the ledger."),
         ),
         name="people",
         aside=opener("Invite", "invite", "primary", name="", roles="responder"),
@@ -148,7 +142,7 @@ def _person(person: Person) -> rx.Component:
     return rx.el.li(
         rx.el.div(
             rx.el.p(rx.el.strong(person.name), " ", chip(person.status)),
-            rx.el.p(roles, rx.cond(inherited != "", f" (by group: {inherited})", ""), class_name="muted"),
+            muted(roles, rx.cond(inherited != "", f" (by group: {inherited})", "")),
         ),
         rx.el.div(
             rx.cond(
@@ -167,12 +161,11 @@ def _person(person: Person) -> rx.Component:
 def _roles() -> rx.Component:
     return rx.fragment(
         field("Roles", "roles", required=True),
-        rx.el.p(
+        muted(
             "Viewers can read, responders can work on incidents, approvers can approve actions, and admins can do "
             "everything. ",
             "To limit a role to one service or team: ",
             rx.el.code("viewer, approver:checkout, responder:@payments"),
             rx.cond(AccountState.teams != "", f". Teams: {AccountState.teams}.", "."),
-            class_name="muted",
         ),
     )

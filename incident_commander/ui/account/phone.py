@@ -12,7 +12,7 @@ from ...access.phone_codes import CODE_LIFE, create_code
 from ...views.operations import Operations
 from ..components.browser import LocalTime
 from ..components.operator import outcome
-from ..components.panels import panel
+from ..components.panels import event_button, muted, panel
 from ..operator import CALLER, OperatorState, act
 from ..services import access
 
@@ -44,7 +44,6 @@ class PhoneState(OperatorState):
 
     @rx.event()
     def hide_code(self) -> None:
-        """Remove the code from the page."""
         self.phone_image = self.phone_link = self.phone_until = ""
 
 
@@ -57,12 +56,11 @@ def phone_sign_in() -> rx.Component:
             f"Scan this code with your phone's camera within {CODE_LIFE.seconds // 60} minutes. It works once. "
             "Anybody who scans it can sign in as you."
         ),
-        rx.el.p(
+        muted(
             "The phone stays signed in until ",
             LocalTime.create(at=PhoneState.phone_until),
             ", when this browser's session expires. To get the longest session, select “Stay signed in on this "
             "device” when you sign in to this browser.",
-            class_name="muted",
         ),
         rx.el.button("Copy the link", type="button", class_name="secondary", data_copy=PhoneState.phone_link),
         style={"display": "grid", "gap": "var(--space-2)", "justify_items": "start"},
@@ -74,7 +72,7 @@ def phone_sign_in() -> rx.Component:
         name="phone",
         aside=rx.cond(
             is_shown,
-            rx.el.button("Hide the code", type="button", class_name="secondary", on_click=PhoneState.hide_code),
-            rx.el.button("Show a QR code", type="button", class_name="secondary", on_click=PhoneState.show_code),
+            event_button("Hide the code", on_click=PhoneState.hide_code),
+            event_button("Show a QR code", on_click=PhoneState.show_code),
         ),
     )

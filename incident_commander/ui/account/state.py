@@ -65,7 +65,6 @@ class AccountState(OperatorState):
 
     @rx.event(background=True)
     async def create_token(self, form: Form) -> None:
-        """Create a personal API token."""
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
             days = TypeAdapter(int).validate_python(form["days"])

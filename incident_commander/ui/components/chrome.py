@@ -11,6 +11,7 @@ from .dialogs import dialog, opener
 from .help import help_link
 from .icons import Typeface, icon
 from .operator import closed, in_bar, operator
+from .panels import event_button
 from .toasts import toasts
 
 _PAGES = {
@@ -69,10 +70,9 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
             CommandMenu.create(icon("search"), pages=_COMMANDS),
             _stop(),
             in_bar(),
-            rx.el.button(
+            event_button(
                 icon("sun-moon"),
-                type="button",
-                class_name="icon-button theme",
+                style="icon-button theme",
                 aria_label="Switch between light and dark",
                 title="Switch between light and dark",
                 on_click=rx.toggle_color_mode,

@@ -7,7 +7,7 @@ import reflex as rx
 from ...views.decision import ActionView, CheckRow, PlanRow
 from ...views.findings import GapRow, PredictionRow
 from .badges import chip, provenance
-from .panels import empty, expandable, fact, line, rows
+from .panels import empty, expandable, fact, line, muted, rows
 
 
 def plan(row: PlanRow, *details: rx.Component, control: rx.Component | None = None) -> rx.Component:
@@ -90,8 +90,8 @@ def prediction(row: PredictionRow, *notes: rx.Component) -> rx.Component:
                 class_name="row-meta",
             ),
             *notes,
-            rx.cond(row.basis != "", rx.el.p(row.basis, class_name="muted")),
-            rx.cond(row.reason != "", rx.el.p(row.reason, class_name="muted")),
+            rx.cond(row.basis != "", muted(row.basis)),
+            rx.cond(row.reason != "", muted(row.reason)),
         ),
         data_state=row.state,
     )

@@ -5,6 +5,8 @@ The browser opens a dialog without contacting the server, and closes it when the
 
 import reflex as rx
 
+from .panels import event_button
+
 
 def dialog(name: str, title: str, *children: rx.Component, kind: str = "", **attributes: object) -> rx.Component:
     """Render a modal dialog. A dialog of the kind `menu` closes when anything in it is clicked."""
@@ -34,10 +36,9 @@ def opener(
 
     `on_click` is an event that loads the content of the dialog.
     """
-    return rx.el.button(
+    return event_button(
         label,
-        type="button",
-        class_name=style,
+        style=style,
         aria_haspopup="dialog",
         data_opens=name,
         on_click=on_click,

@@ -4,7 +4,7 @@ import reflex as rx
 
 from ...views.insights import AnsweredBy, InsightRow, SourceRow
 from .badges import provenance
-from .panels import empty, rows
+from .panels import empty, muted, rows
 
 
 def insight(row: InsightRow) -> rx.Component:
@@ -28,7 +28,7 @@ def _answered(row: AnsweredBy) -> rx.Component:
         rx.el.span(row.by),
         " ",
         provenance(row.kind, row.source),
-        rx.cond(row.fell_back != "", rx.el.p("In place of ", row.fell_back, class_name="muted")),
+        rx.cond(row.fell_back != "", muted("In place of ", row.fell_back)),
         data_by=row.by,
     )
 

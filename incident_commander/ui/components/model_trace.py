@@ -5,7 +5,7 @@ import reflex as rx
 from ...views.model.suggestions import CitedLine, SuggestionRow
 from ...views.model.trace import ExaminedRow, StepRow, TraceRow
 from .badges import chip, provenance
-from .panels import empty, expandable, line, panel, rows
+from .panels import empty, expandable, line, muted, panel, rows
 
 
 def model_trace(investigations: tuple[TraceRow, ...], why_none: str) -> rx.Component:
@@ -75,7 +75,7 @@ def _examined(row: ExaminedRow) -> rx.Component:
 
 
 def _step(row: StepRow) -> rx.Component:
-    details = (rx.foreach(row.notes, lambda note: rx.el.p(note, class_name="muted")), cited(row.cited))
+    details = (rx.foreach(row.notes, lambda note: muted(note)), cited(row.cited))
     has_details = rx.Var.create(row.notes).bool() | rx.Var.create(row.cited).bool()
     return rx.el.li(
         chip(row.label, row.kind),

@@ -11,6 +11,7 @@ from ..operator import REFUSED, OperatorState
 from .browser import SignIn, SignOut
 from .dialogs import dialog, opener
 from .icons import icon
+from .panels import muted
 
 SIGNED_IN = OperatorState.operator != ""
 
@@ -56,9 +57,9 @@ def for_operators(*controls: rx.Component, to: str, right: Right = "respond") ->
         rx.cond(
             may(right),
             rx.fragment(*controls),
-            rx.el.p(f"You need the {lowest_role(right)} role to {to}.", class_name="muted"),
+            muted(f"You need the {lowest_role(right)} role to {to}."),
         ),
-        rx.el.p(opener("Sign in", "operator", "link-button"), f" to {to}.", class_name="muted"),
+        muted(opener("Sign in", "operator", "link-button"), f" to {to}."),
     )
 
 
@@ -116,7 +117,6 @@ def form_dialog(control: str, name: str, title: str, handler: EventHandler, *fie
 
 
 def hidden(name: str, value: rx.Var[str] | str) -> rx.Component:
-    """Render a hidden form field."""
     return rx.el.input(type="hidden", name=name, value=value, read_only=True)
 
 
@@ -154,6 +154,17 @@ def field(label: str, name: str, *, wide: bool = True, **attributes: object) -> 
     return rx.el.label(
         rx.el.span(label), rx.el.input(name=name, auto_complete="off", **attributes), class_name="wide" if wide else ""
     )
+
+
+def text_area(label: str, name: str, **attributes: object) -> rx.Component:
+    """Render a text field with several lines."""
+    return rx.el.label(rx.el.span(label), rx.el.textarea(name=name, **attributes), class_name="wide")
+
+
+def checkbox(*label: str, wide: bool = False, **attributes: object) -> rx.Component:
+    """Render a checkbox, followed by its label."""
+    box = rx.el.input(type="checkbox", **attributes)
+    return rx.el.label(box, rx.el.span(*label), class_name="tick wide" if wide else "tick")
 
 
 def problem(control: str) -> rx.Component:

@@ -39,6 +39,18 @@ def empty(*what: rx.Component | str) -> rx.Component:
     return rx.el.p(*what, class_name="empty")
 
 
+def muted(*text: rx.Component | rx.Var[str] | str | int) -> rx.Component:
+    """Render a paragraph of secondary text."""
+    return rx.el.p(*text, class_name="muted")
+
+
+def event_button(
+    *label: rx.Component | rx.Var[str] | str, style: rx.Var[str] | str = "secondary", **attributes: object
+) -> rx.Component:
+    """Render a button that sends its `on_click` event and submits no form."""
+    return rx.el.button(*label, type="button", class_name=style, **attributes)
+
+
 def placeholder(lines: int) -> rx.Component:
     """Render a placeholder for content that is loading."""
     return rx.el.div(

@@ -7,6 +7,7 @@ from ..ops.bulk.state import BulkState
 from ..ops.people_state import PeopleState
 from ..ops.state import LiveState
 from .browser import Confirmation, Shell
+from .panels import event_button
 
 
 def toasts() -> rx.Component:
@@ -33,11 +34,11 @@ def _result() -> rx.Component:
         ),
         rx.cond(
             ~failed & (PeopleState.undoable == OperatorState.done),
-            rx.el.button("Undo", type="button", class_name="secondary", on_click=undo),
+            event_button("Undo", on_click=undo),
         ),
         rx.cond(
             ~failed & (BulkState.undoable == OperatorState.done),
-            rx.el.button("Undo", type="button", class_name="secondary", on_click=undo_all),
+            event_button("Undo", on_click=undo_all),
         ),
         # While a page loads, the state still holds the result of the page before.
         shown=rx.State.is_hydrated & OperatorState.told_by.startswith(TOAST) & (said != ""),

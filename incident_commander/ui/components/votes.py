@@ -7,7 +7,7 @@ import reflex as rx
 from ...views.decision import QuorumView, RejectionRow, VoteRow
 from ...views.rounds import RoundView
 from .badges import chip
-from .panels import empty, line, panel, rows
+from .panels import empty, line, muted, panel, rows
 
 
 def votes_panel(quorum: QuorumView, votes: rx.Component, *notes: rx.Component, none: str) -> rx.Component:
@@ -53,7 +53,7 @@ def vote(
                 rx.el.span(row.confidence_text, class_name="muted"),
             ],
             rx.cond(row.choice != "", rx.el.p("Voted for: ", row.choice)),
-            rx.cond(row.reason != "", rx.el.p(row.reason, class_name="muted")),
+            rx.cond(row.reason != "", muted(row.reason)),
             rx.cond(row.heard != "", rx.el.p(row.heard, class_name="heard muted")),
             *evidence,
             **attributes,
@@ -78,4 +78,4 @@ def quorum_bar(view: QuorumView | RoundView) -> rx.Component:
 
 
 def _rejection(row: RejectionRow) -> rx.Component:
-    return rx.el.li(line([rx.el.strong(row.voter), rx.el.span(row.reason)], rx.el.p(row.detail, class_name="muted")))
+    return rx.el.li(line([rx.el.strong(row.voter), rx.el.span(row.reason)], muted(row.detail)))

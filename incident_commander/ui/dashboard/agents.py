@@ -8,7 +8,7 @@ from ...views.dashboard.cards import AgentCard, IncidentLink
 from ...views.pages.address import INCIDENTS
 from ..components.badges import chip
 from ..components.icons import icon
-from ..components.panels import panel, rows, scrollable, table
+from ..components.panels import muted, panel, rows, scrollable, table
 from ..ops.state import LiveState
 from ..reflex_internals import by_row
 from .reset import reset_button
@@ -41,11 +41,10 @@ def agents_tab() -> rx.Component:
         agent_cards(),
         panel(
             "Recent runs",
-            rx.el.p(
+            muted(
                 "Five of the six agents vote. The verification agent does not vote, because it checks whether the "
                 "chosen fix worked. The table shows their recent work on ",
                 rx.cond(LiveState.only_practice, "practice incidents.", "real incidents."),
-                class_name="muted",
             ),
             scrollable(table(("Agent", "Job", "Votes", *numbers), LiveState.agents, _run), panel_name="agent-runs"),
             name="agent-runs",

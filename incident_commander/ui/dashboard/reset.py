@@ -20,8 +20,6 @@ RELEASE = "release-"
 
 
 class ResetState(OperatorState):
-    """The control that resets the agents."""
-
     @rx.event(background=True)
     async def reset_agents(self, form: dict[str, str]) -> None:
         """Remove injected faults, end practice runs, and release the quarantined agents that are selected in the

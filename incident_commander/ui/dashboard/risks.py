@@ -8,7 +8,7 @@ from ..components.badges import chip
 from ..components.charts import plot
 from ..components.dialogs import dialog, opener
 from ..components.operator import SIGNED_IN, choice, control_form, hidden, may, problem, submit
-from ..components.panels import expandable, panel, rows
+from ..components.panels import event_button, expandable, muted, panel, rows
 from ..operator import TOAST
 from ..ops.people import filled
 from ..ops.risks_state import RiskState
@@ -48,7 +48,7 @@ def _risk(row: RiskRow) -> rx.Component:
                 rx.cond(row.fix_href != "", rx.el.a("Fix: ", row.fix_state, href=row.fix_href)),
                 class_name="row-meta",
             ),
-            rx.el.p(row.evidence, class_name="muted"),
+            muted(row.evidence),
             rx.el.p(row.advice),
             rx.el.div(
                 rx.cond(row.needs_approval, rx.el.a("Review the fix", href=row.fix_href, class_name="primary")),
@@ -99,7 +99,7 @@ def _button(
         own = opener(label, str(fields["do"]), style, action=action, **fields)
     else:
         fill = rx.Var.create({"action": action}).to_string()
-        own = rx.el.button(label, type="button", class_name=style, on_click=handler(fields), data_fill=fill)
+        own = event_button(label, style=style, on_click=handler(fields), data_fill=fill)
     return rx.cond(SIGNED_IN, rx.cond(may("respond"), own), opener(label, "operator", style, action=action))
 
 
@@ -109,7 +109,7 @@ def _dialog(do: str, title: str, effect: str, *fields: rx.Component) -> rx.Compo
         filled("risk"),
         rx.el.output(name="shown", class_name="wide"),
         *fields,
-        rx.el.p(effect, class_name="muted"),
+        muted(effect),
         submit(title, TOAST + do),
         on_submit=RiskState.command,
         reset=False,

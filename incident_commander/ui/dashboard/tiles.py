@@ -3,10 +3,11 @@
 import reflex as rx
 
 from ...views.dashboard.health import HealthGroup
-from ...views.dashboard.tiles import NOT_CONNECTED, Tile, TileLine
+from ...views.dashboard.tiles import NOT_CONNECTED, Tile
 from ...views.pages.address import PATHS
 from ..components.badges import chip
 from ..components.icons import icon
+from ..components.panels import fact
 from ..ops.state import LiveState
 from ..reflex_internals import by_row
 
@@ -46,16 +47,12 @@ def _tile(tile: Tile) -> rx.Component:
             data_known=(tile.value != "") & (tile.value != NOT_CONNECTED),
         ),
         rx.el.p(tile.note, class_name="tile-note"),
-        rx.el.dl(rx.foreach(tile.lines, _line)),
+        rx.el.dl(rx.foreach(tile.lines, lambda line: fact(line.name, line.value))),
         rx.cond(tile.source == "Local", rx.el.a("Connect AWS", icon("arrow-right"), href="/ops/setup#ai")),
         class_name="panel tile",
         data_tile=tile.name,
         key=tile.name,
     )
-
-
-def _line(line: TileLine) -> rx.Component:
-    return rx.el.div(rx.el.dt(line.name), rx.el.dd(line.value))
 
 
 def _health() -> rx.Component:

@@ -4,6 +4,7 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from ..components.badges import chip
+from ..components.panels import event_button, muted
 from .assumptions import INCIDENTS, REVENUE, AssumptionRow, OwnFigure
 from .state import DemoState
 
@@ -24,10 +25,9 @@ def assumptions() -> rx.Component:
             "The shop is simulated. Prices and the engineer's times are assumptions. ",
             rx.el.span("Change", class_name="demo-change"),
         ),
-        rx.el.p(
+        muted(
             "Price changes apply immediately. If you change a time, run the simulation again. If you do not enter "
-            "the cost of failed and slow requests, it is calculated from your revenue.",
-            class_name="muted",
+            "the cost of failed and slow requests, it is calculated from your revenue."
         ),
         rx.el.h3("Prices"),
         _fields("price"),
@@ -41,21 +41,9 @@ def assumptions() -> rx.Component:
         rx.el.div(
             rx.cond(
                 DemoState.untried > 0,
-                rx.el.button(
-                    "Run again with these",
-                    type="button",
-                    class_name="secondary",
-                    on_click=DemoState.run_again,
-                    disabled=DemoState.running,
-                ),
+                event_button("Run again with these", on_click=DemoState.run_again, disabled=DemoState.running),
             ),
-            rx.el.button(
-                "Reset all",
-                type="button",
-                class_name="secondary",
-                on_click=DemoState.assume_as_shipped,
-                disabled=DemoState.edited == 0,
-            ),
+            event_button("Reset all", on_click=DemoState.assume_as_shipped, disabled=DemoState.edited == 0),
             rx.el.p(
                 rx.cond(
                     DemoState.running,

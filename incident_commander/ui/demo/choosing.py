@@ -2,6 +2,7 @@
 
 import reflex as rx
 
+from ..components.panels import event_button, muted
 from ..components.seed import seed_field
 from .state import DemoState
 
@@ -22,7 +23,7 @@ def chooser() -> rx.Component:
         rx.el.div(rx.el.label("Case number", html_for="demo-seed"), seed_field("demo", DemoState, "Another case")),
         rx.cond(
             DemoState.running,
-            rx.el.button("Stop this run", type="button", class_name="secondary", on_click=DemoState.cancel),
+            event_button("Stop this run", on_click=DemoState.cancel),
             rx.el.button("Run", type="submit", class_name="secondary"),
         ),
         rx.el.p(DemoState.seed_problem, id="demo-seed-note", class_name="demo-note problem", role="status"),
@@ -61,7 +62,7 @@ def progress() -> rx.Component:
             DemoState.problem != "",
             rx.el.section(
                 rx.el.p(rx.el.strong("The run did not finish. "), DemoState.problem),
-                rx.el.p("Select Run to try again.", class_name="muted"),
+                muted("Select Run to try again."),
                 class_name="panel demo-problem",
                 role="alert",
                 id="demo-problem",

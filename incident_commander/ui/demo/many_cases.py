@@ -30,8 +30,6 @@ class CaseLine(Value):
 
 
 class ScenarioCases(Value):
-    """The cases of one scenario."""
-
     scenario: str
     label: str
     summary: str

@@ -4,7 +4,7 @@ import reflex as rx
 
 from ...domain.times import MEANINGS
 from ..components.badges import chip, provenance
-from ..components.panels import empty, panel, placeholder
+from ..components.panels import empty, muted, panel, placeholder
 from .frames import ROWS, Cell
 from .many_cases import ScenarioCases
 from .narration import PredictionLine
@@ -192,7 +192,7 @@ def _prediction(line: PredictionLine) -> rx.Component:
             ),
             rx.cond(
                 (line.by_seconds <= PlayerState.position) & (line.outcome != ""),
-                rx.el.p(line.outcome, class_name="muted"),
+                muted(line.outcome),
             ),
             data_state=line.state,
         ),

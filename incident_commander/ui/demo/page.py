@@ -1,11 +1,8 @@
 """Builds the /demo page: the form, the finished comparison with its player, and the details below."""
 
-from collections.abc import Sequence
-
 import reflex as rx
 
 from ..components.chrome import page
-from ..reflex_internals import ArgsSpec
 from . import assumed, choosing, outcome, playing
 from .player import PlayerState
 from .state import DemoState
@@ -58,11 +55,7 @@ class Sharing(rx.Component):
     seconds: rx.Var[float | None]
     playing: rx.Var[bool]
     presenting: rx.Var[bool]
-
-    @classmethod
-    def get_event_triggers(cls) -> dict[str, ArgsSpec | Sequence[ArgsSpec]]:
-        """Return the standard event triggers, plus `on_present`, which passes the requested presentation mode."""
-        return {**super().get_event_triggers(), "on_present": rx.event.passthrough_event_spec(bool)}
+    on_present: rx.EventHandler[rx.event.passthrough_event_spec(bool)]  # type: ignore[type-arg, valid-type]
 
 
 def sharing() -> rx.Component:

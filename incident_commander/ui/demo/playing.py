@@ -6,6 +6,7 @@ from reflex.event import EventSpec
 from ..components.badges import provenance
 from ..components.charts import chart
 from ..components.icons import icon
+from ..components.panels import event_button, muted
 from .narration import Sentence
 from .player import SPEEDS, PlayerState
 from .state import DemoState
@@ -16,9 +17,9 @@ def plot() -> rx.Component:
     return rx.el.section(
         chart(DemoState.view.chart, PlayerState.at),
         rx.el.div(
-            _control("Replay", [_seek(0), PlayerState.play]),
-            _control("Next event", PlayerState.step),
-            _control("To the end", PlayerState.to_the_end),
+            event_button("Replay", on_click=[_seek(0), PlayerState.play]),
+            event_button("Next event", on_click=PlayerState.step),
+            event_button("To the end", on_click=PlayerState.to_the_end),
             rx.el.div(
                 *(_speed(speed) for speed in SPEEDS),
                 role="group",
@@ -77,10 +78,6 @@ def player() -> rx.Component:
     )
 
 
-def _control(label: str, act: object) -> rx.Component:
-    return rx.el.button(label, type="button", class_name="secondary", on_click=act)
-
-
 def _seek(seconds: float) -> EventSpec:
     return PlayerState.seek(seconds)  # type: ignore[misc]  # mypy cannot read the type of a handler with arguments
 
@@ -122,7 +119,7 @@ def _sentence(sentence: Sentence) -> rx.Component:
     """Render an event. Future events are hidden but keep their space, so the layout does not shift."""
     return rx.el.li(
         rx.el.span(sentence.time, class_name="demo-time"),
-        rx.el.div(rx.el.p(sentence.text), rx.cond(sentence.detail != "", rx.el.p(sentence.detail, class_name="muted"))),
+        rx.el.div(rx.el.p(sentence.text), rx.cond(sentence.detail != "", muted(sentence.detail))),
         data_tone=sentence.tone,
         data_ahead=sentence.at > PlayerState.position,
     )

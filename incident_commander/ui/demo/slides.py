@@ -43,7 +43,6 @@ class Deck:
         self._view = demo_view(self._played, "recorded", figures.get(INCIDENTS))
 
     def slides(self) -> list[Slide]:
-        """Return the presentation."""
         title, *others = self._stills()
         story: Slide = {
             "kind": "story",

@@ -170,7 +170,6 @@ class DemoState(SeedState, rx.State):
 
     @rx.event()
     def cancel(self) -> None:
-        """Stop the current run."""
         self._turn += 1
         self.running = False
         self._update_assumptions()

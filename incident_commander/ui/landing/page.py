@@ -4,6 +4,7 @@ import reflex as rx
 
 from ..components.chrome import page
 from ..components.icons import icon
+from ..components.panels import muted
 from ..hosting.links import server_link
 from ..ops.demo import demo_button
 from .state import LandingState
@@ -46,7 +47,7 @@ def applied() -> rx.Component:
                     rx.el.a(icon("plug"), "Connect your alerts", href="/ops/setup#alerts", class_name="secondary"),
                     class_name="ways",
                 ),
-                rx.el.p("The demo is simulated and takes about a minute. Nobody is notified.", class_name="muted"),
+                muted("The demo is simulated and takes about a minute. Nobody is notified."),
                 class_name="hero",
             ),
             rx.el.nav(*(_dashboard(*each) for each in _DASHBOARDS), class_name="dashboards", aria_label="Dashboards"),

@@ -8,7 +8,7 @@ from ...views.on_call.forms.fields import FormField
 from ..components.dialogs import opener
 from ..components.help import help_link
 from ..components.operator import control_form, for_operators, hidden, problem, submit
-from ..components.panels import panel, rows
+from ..components.panels import event_button, muted, panel, rows
 from .editor_state import EDIT, SAVE, EditorState
 from .route_rows import RouteRow
 from .state import OnCallState
@@ -30,9 +30,7 @@ def editor_dialog() -> rx.Component:
     """Render the editor's dialog. Its form stays in the page during the preview, so that Back keeps the answers."""
     editing = EditorState.editing
     remove = EditorState.begin(f"remove-{editing.kind}", editing.subject)  # type: ignore[misc]
-    removal = rx.cond(
-        editing.is_removable, rx.el.button("Remove", type="button", class_name="secondary", on_click=remove)
-    )
+    removal = rx.cond(editing.is_removable, event_button("Remove", on_click=remove))
     return _Dialog.create(
         rx.el.div(
             rx.el.h2(rx.cond(editing.title != "", editing.title, "Loading…"), id="editor-title"),
@@ -82,7 +80,7 @@ def route_steps(route: RouteRow, *controls: rx.Component) -> rx.Component:
             ordered=True,
             class_name="escalation-steps",
         ),
-        rx.el.p(route.ending, class_name="muted"),
+        muted(route.ending),
         data_route=route.number,
     )
 
@@ -146,7 +144,7 @@ def _review(has_form: rx.Var[bool] | bool) -> rx.Component:
         rx.el.div(
             rx.cond(
                 has_form,
-                rx.el.button("Back", type="button", class_name="secondary", on_click=EditorState.back, auto_focus=True),
+                event_button("Back", on_click=EditorState.back, auto_focus=True),
             ),
             submit("Save", SAVE),
             class_name="buttons",

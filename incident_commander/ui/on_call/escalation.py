@@ -3,7 +3,7 @@
 import reflex as rx
 
 from ..components.operator import control_form, field
-from ..components.panels import empty, panel, rows
+from ..components.panels import empty, muted, panel, rows
 from .editor import edit_button, route_steps
 from .state import OnCallState
 
@@ -12,7 +12,7 @@ def escalation_tab() -> rx.Component:
     """Render the routes, and the form that finds the route of an alert."""
     routes = panel(
         "Routes",
-        rx.el.p("The first matching route is used. Escalation stops when somebody acknowledges.", class_name="muted"),
+        muted("The first matching route is used. Escalation stops when somebody acknowledges."),
         rows(
             OnCallState.routes,
             lambda route: route_steps(route, edit_button("Edit", "route", route.number)),
@@ -32,7 +32,7 @@ def escalation_tab() -> rx.Component:
         ),
         rx.el.div(
             rows(OnCallState.found, route_steps, class_name="routes"),
-            rx.el.p(OnCallState.found_note, class_name="muted"),
+            muted(OnCallState.found_note),
             role="status",
         ),
         name="finder",

@@ -6,7 +6,7 @@ from ..components.browser import Every, LocalTime
 from ..components.chrome import page
 from ..components.commands import command
 from ..components.operator import closed, field, form_dialog, may
-from ..components.panels import empty, panel, placeholder, rows, tabs
+from ..components.panels import empty, event_button, muted, panel, placeholder, rows, tabs
 from ..ops.connection import connection
 from .editor import edit_button, editor_dialog, first_setup
 from .editor_state import UNDO
@@ -81,7 +81,7 @@ def _invitations() -> rx.Component:
         rx.el.p("Send each person their link. It can be used once, expires in 7 days, and is not shown again."),
         rows(OnCallState.invitations, link, class_name=None),
         name="invitations",
-        aside=rx.el.button("Done", type="button", class_name="secondary", on_click=OnCallState.hide_invitations),
+        aside=event_button("Done", on_click=OnCallState.hide_invitations),
     )
 
 
@@ -108,9 +108,7 @@ def _tabs() -> rx.Component:
 
 
 def _change(row: ChangeRow) -> rx.Component:
-    return rx.el.li(
-        rx.el.div(rx.el.p(row.title, " · ", LocalTime.create(at=row.at)), rx.el.p(row.detail, class_name="muted"))
-    )
+    return rx.el.li(rx.el.div(rx.el.p(row.title, " · ", LocalTime.create(at=row.at)), muted(row.detail)))
 
 
 def dialogs() -> rx.Component:

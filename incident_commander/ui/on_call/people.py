@@ -4,7 +4,7 @@ import reflex as rx
 
 from ..components.dialogs import opener
 from ..components.operator import for_operators, hidden, may, outcome
-from ..components.panels import empty, panel, rows
+from ..components.panels import empty, muted, panel, rows
 from ..operator import OperatorState
 from .editor import edit_button
 from .rows import RecipientRow
@@ -52,7 +52,7 @@ def _recipient(row: RecipientRow, kind: str) -> rx.Component:
     return rx.el.li(
         rx.el.div(
             rx.el.strong(row.name),
-            rx.el.p(row.services, class_name="muted"),
+            muted(row.services),
             rx.cond(row.problem != "", rx.el.p(row.problem, class_name="problem")),
         ),
         edit_button("Edit", kind, row.name),

@@ -5,7 +5,7 @@ import reflex as rx
 from ..components.badges import chip
 from ..components.dialogs import opener
 from ..components.operator import may
-from ..components.panels import empty, expandable, panel, rows
+from ..components.panels import empty, expandable, muted, panel, rows
 from .editor import edit_button
 from .rows import LayerRow, OverrideRow, ScheduleCard, ShiftBar, TurnRow
 from .state import OnCallState
@@ -23,7 +23,7 @@ def schedules_tab() -> rx.Component:
 def _card(card: ScheduleCard) -> rx.Component:
     return rx.el.section(
         rx.el.header(
-            rx.el.div(rx.el.h2(card.name), rx.el.p(card.source, " · times in ", card.zone, class_name="muted")),
+            rx.el.div(rx.el.h2(card.name), muted(card.source, " · times in ", card.zone)),
             rx.el.div(
                 edit_button("Settings", "schedule", card.name),
                 _override_button("Add an override", card, card.now, "secondary"),
@@ -59,7 +59,7 @@ def _headline(label: str, turn: TurnRow) -> rx.Component:
 def _turn(card: ScheduleCard, turn: TurnRow) -> rx.Component:
     marks = rx.cond(turn.is_gap, chip("Gap", "unmet", "status"), rx.cond(turn.overridden, chip("By override")))
     return rx.el.li(
-        rx.el.div(rx.el.p(rx.el.strong(turn.who), " ", marks), rx.el.p(turn.when, class_name="muted")),
+        rx.el.div(rx.el.p(rx.el.strong(turn.who), " ", marks), muted(turn.when)),
         _override_button(rx.cond(turn.is_gap, "Fill", "Override"), card, turn, "quiet-button"),
     )
 
@@ -73,10 +73,7 @@ def calendar(url: str) -> rx.Component:
     """Render the address at which a calendar app can subscribe to shifts."""
     return expandable(
         "Calendar subscription",
-        rx.el.p(
-            "Subscribe to this link in your calendar app. Anyone who has the link can see these shifts.",
-            class_name="muted",
-        ),
+        muted("Subscribe to this link in your calendar app. Anyone who has the link can see these shifts."),
         rx.el.code(url),
         rx.el.div(
             rx.el.button("Copy the link", type="button", class_name="secondary", data_copy=url),
@@ -89,7 +86,7 @@ def calendar(url: str) -> rx.Component:
 
 def _override(row: OverrideRow) -> rx.Component:
     return rx.el.li(
-        rx.el.div(rx.el.strong(row.who), rx.el.p(row.when), rx.el.p(row.note, class_name="muted")),
+        rx.el.div(rx.el.strong(row.who), rx.el.p(row.when), muted(row.note)),
         rx.cond(may("respond"), opener("Remove", "remove-override", id=row.id, who=row.who, when=row.when)),
     )
 
@@ -101,9 +98,7 @@ def _layers_heading(card: ScheduleCard) -> rx.Component:
 
 
 def _layer(row: LayerRow) -> rx.Component:
-    return rx.el.li(
-        rx.el.div(rx.el.strong(row.people), rx.el.p(row.rule, class_name="muted")), edit_button("Edit", "layer", row.id)
-    )
+    return rx.el.li(rx.el.div(rx.el.strong(row.people), muted(row.rule)), edit_button("Edit", "layer", row.id))
 
 
 def timeline(card: ScheduleCard) -> rx.Component:

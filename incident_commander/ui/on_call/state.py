@@ -111,7 +111,6 @@ class OnCallState(OperatorState):
 
     @rx.event()
     def hide_invitations(self) -> None:
-        """Stop showing the invitation links."""
         self.invitations = []
 
     @rx.event(background=True)

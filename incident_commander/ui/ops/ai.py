@@ -1,11 +1,13 @@
 """The panel of the AI services: their state, calls, latency and cost, separately for real and practice incidents."""
 
+from collections.abc import Callable
+
 import reflex as rx
 
 from ...views.ai import AiServiceRow, AiWorldView, BudgetView, ModelRow, UsageLine
 from ..components.badges import chip, provenance
 from ..components.insights import insight
-from ..components.panels import columns, empty, folded_panel, panel, rows
+from ..components.panels import columns, empty, folded_panel, muted, panel, rows
 from .state import LiveState
 
 
@@ -13,10 +15,7 @@ def ai() -> rx.Component:
     """Render the eight services, then the models, the usage with its budget, and the guardrails."""
     services = panel(
         "AI services",
-        rx.el.p(
-            "The agents work without these services. A model can suggest a cause, but it cannot start an action.",
-            class_name="muted",
-        ),
+        muted("The agents work without these services. A model can suggest a cause, but it cannot start an action."),
         rx.el.ul(rx.foreach(LiveState.ai.services, _service), class_name="ai-services"),
         name="ai-services",
         aside=rx.el.span(
@@ -27,7 +26,8 @@ def ai() -> rx.Component:
     )
     models = _part("Models", "models", _models(), LiveState.ai.models_how)
     usage = _part("Usage and budget", "usage", _usage(), LiveState.ai.models_how)
-    guardrails = _part("Guardrails", "guardrails", _guardrails(), LiveState.ai.guardrails_how)
+    interventions = rx.fragment(_per_world(lambda view: view.interventions))
+    guardrails = _part("Guardrails", "guardrails", interventions, LiveState.ai.guardrails_how)
     return rx.el.div(services, columns([models, guardrails], [usage]), id="ai", class_name="column")
 
 
@@ -45,14 +45,14 @@ def ai_of_incident() -> rx.Component:
 
 def memory_of_aws() -> rx.Component:
     """Render the outcomes sent to an AWS memory service, for the memory panel."""
-    return _part(
-        "Copies in AWS agent memory",
-        "told",
-        rx.foreach(
-            LiveState.ai.worlds,
-            lambda view: rx.cond(view.told != "", rx.el.p(rx.el.strong(view.label), ": ", view.told)),
-        ),
-        LiveState.ai.memory_how,
+    return _part("Copies in AWS agent memory", "told", _per_world(lambda view: view.told), LiveState.ai.memory_how)
+
+
+def _per_world(text_of: Callable[[AiWorldView], str]) -> rx.Component:
+    """Render a line for real incidents and one for practice incidents, unless its text is empty."""
+    return rx.foreach(
+        LiveState.ai.worlds,
+        lambda view: rx.cond(text_of(view) != "", rx.el.p(rx.el.strong(view.label), ": ", text_of(view))),
     )
 
 
@@ -100,7 +100,7 @@ def _models() -> rx.Component:
                     ),
                 ),
             ),
-            rx.el.p(LiveState.ai.counted, class_name="muted"),
+            muted(LiveState.ai.counted),
         )
     )
 
@@ -152,15 +152,6 @@ def _line(row: UsageLine) -> rx.Component:
             rx.cond(row.cost != "", rx.el.span(row.cost)),
             provenance("live", row.source),
             class_name="row-meta",
-        ),
-    )
-
-
-def _guardrails() -> rx.Component:
-    return rx.fragment(
-        rx.foreach(
-            LiveState.ai.worlds,
-            lambda view: rx.cond(view.interventions != "", rx.el.p(rx.el.strong(view.label), ": ", view.interventions)),
         ),
     )
 

@@ -5,8 +5,8 @@ import reflex as rx
 from ...views.operator import ApprovalRow, ArgumentRow
 from ..components.dialogs import dialog, opener
 from ..components.icons import icon
-from ..components.operator import control_form, for_operators, hidden, problem, reason, submit
-from ..components.panels import expandable, fact, rows
+from ..components.operator import checkbox, control_form, for_operators, hidden, problem, reason, submit
+from ..components.panels import expandable, fact, muted, rows
 from .controls_state import APPROVALS, ARGUMENT, ControlState
 from .people import IS_REAL
 from .state import LiveState
@@ -48,9 +48,8 @@ def _approval(row: ApprovalRow) -> rx.Component:
 
 
 def _guards_note() -> rx.Component:
-    return rx.el.p(
-        "Some checks guard against making things worse. Their limits are recalculated just before the action runs.",
-        class_name="muted",
+    return muted(
+        "Some checks guard against making things worse. Their limits are recalculated just before the action runs."
     )
 
 
@@ -94,18 +93,18 @@ def _approve(row: ApprovalRow) -> rx.Component:
             hidden("shown", row.disagreement_key),
             expandable(
                 "Change the arguments, or add a reason",
-                rx.cond(
-                    row.arguments, rx.el.p("If you change the plan, the agents vote on it again.", class_name="muted")
-                ),
+                rx.cond(row.arguments, muted("If you change the plan, the agents vote on it again.")),
                 rx.foreach(row.arguments, _argument),
                 reason("Reason (optional)", required=False),
             ),
             rx.cond(
                 row.may_cover_class & (LiveState.about.kind != "fix"),
-                rx.el.label(
-                    rx.el.input(type="checkbox", name="class"),
-                    rx.el.span("Also approve later plans with the action ", row.action, " for this incident"),
-                    class_name="tick wide",
+                checkbox(
+                    "Also approve later plans with the action ",
+                    row.action,
+                    " for this incident",
+                    name="class",
+                    wide=True,
                 ),
             ),
             problem(APPROVALS),

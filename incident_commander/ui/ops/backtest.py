@@ -5,8 +5,8 @@ import reflex as rx
 from ...backtest.wording import Headline
 from ...views.backtest import EpisodeRow
 from ..components.badges import chip, source_note
-from ..components.operator import choice, control_form, field, for_operators, hidden, outcome, reason, submit
-from ..components.panels import columns, empty, panel, rows
+from ..components.operator import choice, control_form, field, for_operators, hidden, outcome, reason, submit, text_area
+from ..components.panels import columns, empty, event_button, muted, panel, rows
 from .backtest_state import BacktestState
 from .state import LiveState
 
@@ -28,11 +28,10 @@ def backtest() -> rx.Component:
 
 def shadow() -> rx.Component:
     """Show what the agents would have done in the real incidents of the last seven days."""
-    about = rx.el.p(
+    about = muted(
         "If an action's trust level is Observe or Advise, the agents record their decision but do not run the "
         "action. Open an incident to say whether its plan was right. This report is also sent every Monday, if "
-        "notifications are set up.",
-        class_name="muted",
+        "notifications are set up."
     )
     return rx.el.div(
         _figures("The last seven days", about),
@@ -95,12 +94,11 @@ def _start() -> rx.Component:
     running = rx.el.label(rx.el.span(shown.running, " "), rx.el.progress(value=shown.percent, max=100))
     return panel(
         "Run a backtest",
-        rx.el.p(
+        muted(
             "A backtest replays your past alerts and telemetry to show what the agents would have decided. It "
             "changes nothing and notifies nobody. To replay alerts exported from PagerDuty or Alertmanager, run ",
             rx.el.code("incident-commander backtest --alerts FILE"),
             ".",
-            class_name="muted",
         ),
         rx.cond(shown.stopped != "", rx.el.p("The last backtest stopped: ", shown.stopped, class_name="problem")),
         rx.cond(shown.running != "", running, for_operators(form, to="start one", right="administer")),
@@ -114,26 +112,21 @@ def _sheet() -> rx.Component:
     download = rx.download(data=shown.sheet, filename="backtest-" + shown.id + ".csv")
     form = control_form(
         hidden("backtest", shown.id),
-        rx.el.label(
-            rx.el.span("Completed sheet (CSV, including the header row)"),
-            rx.el.textarea(name="sheet", rows=3, required=True),
-            class_name="wide",
-        ),
+        text_area("Completed sheet (CSV, including the header row)", "sheet", rows=3, required=True),
         submit("Use it", "sheet", "secondary"),
         on_submit=BacktestState.fill_in,
         reset=False,
     )
     return panel(
         "What really happened",
-        rx.el.p(
+        muted(
             "Download the sheet and enter the cause and the fix for each incident that you remember. Then paste the "
-            "whole sheet here.",
-            class_name="muted",
+            "whole sheet here."
         ),
         for_operators(form, to="submit a sheet", right="approve"),
         outcome("sheet"),
         name="sheet",
-        aside=rx.el.button("Download the sheet", type="button", class_name="quiet-button", on_click=download),
+        aside=event_button("Download the sheet", style="quiet-button", on_click=download),
     )
 
 
@@ -148,11 +141,10 @@ def _confirm() -> rx.Component:
     )
     return panel(
         "Update trust levels from this backtest",
-        rx.el.p(
+        muted(
             "When the agents chose the same fix as your team, that counts towards a higher trust level for the "
             "action. A backtest can raise a level by one step at most. An action that would have caused harm gets a "
-            "lower level.",
-            class_name="muted",
+            "lower level."
         ),
         rows(shown.evidence, rx.el.li, empty("The agents would not have acted, so the trust levels stay the same.")),
         rx.cond(

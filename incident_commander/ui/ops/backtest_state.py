@@ -15,8 +15,6 @@ PRACTICE_INCIDENTS = 6
 
 
 class BacktestState(OperatorState):
-    """The controls of backtests."""
-
     @rx.event(background=True)
     async def start(self, form: dict[str, str]) -> None:
         """Start a backtest, or continue an interrupted one."""

@@ -3,7 +3,7 @@
 import reflex as rx
 
 from ..components.icons import icon
-from ..components.operator import option, reason
+from ..components.operator import checkbox, option, reason
 from .state import LiveState
 
 
@@ -42,10 +42,8 @@ def _still_firing(waits: str) -> rx.Component:
             "after that.",
         ),
     )
-    ended = rx.el.label(
-        rx.el.input(type="checkbox", name="alerts_ended"),
-        rx.el.span("Mark the alerts as resolved (if your monitoring will not resolve them)"),
-        class_name="tick wide",
+    ended = checkbox(
+        "Mark the alerts as resolved (if your monitoring will not resolve them)", name="alerts_ended", wide=True
     )
     return rx.cond(
         count > 0,

@@ -1,10 +1,8 @@
 """Shows the connection status. The browser determines the status, because the server cannot report its own outage."""
 
-from collections.abc import Sequence
-
 import reflex as rx
 
-from ..reflex_internals import ArgsSpec, connection_error
+from ..reflex_internals import connection_error
 from .state import LinkState, LiveState, OpsState
 
 
@@ -14,6 +12,7 @@ class Link(rx.Component):
     Attributes:
         failure: Why the last attempt to connect failed; empty while connected.
         answered: The timestamp of the last answered ping, according to the browser's clock.
+        on_ping: Receives the browser's current time.
     """
 
     library = "$/public/link.js"
@@ -23,11 +22,7 @@ class Link(rx.Component):
     loaded: rx.Var[bool]
     trouble: rx.Var[str]
     answered: rx.Var[float]
-
-    @classmethod
-    def get_event_triggers(cls) -> dict[str, ArgsSpec | Sequence[ArgsSpec]]:
-        """Return the standard event triggers, plus `on_ping`, which passes the browser's current time."""
-        return {**super().get_event_triggers(), "on_ping": rx.event.passthrough_event_spec(float)}
+    on_ping: rx.EventHandler[rx.event.passthrough_event_spec(float)]  # type: ignore[type-arg, valid-type]
 
 
 def connection() -> rx.Component:

@@ -10,7 +10,7 @@ from ...views.operator import LEVELS, FaultRow, QuarantineRow, TrustCell, TrustC
 from ..components.badges import chip
 from ..components.dialogs import dialog, opener
 from ..components.operator import choice, control_form, for_operators, hidden, outcome, problem, reason, submit
-from ..components.panels import empty, panel, rows
+from ..components.panels import empty, muted, panel, rows
 from ..reflex_internals import by_row
 from .controls_state import KILL_SWITCH, ControlState
 from .state import LiveState
@@ -54,14 +54,13 @@ def kill_switch() -> rx.Component:
         ),
         rx.cond(
             switch.at != "",
-            rx.el.p(
+            muted(
                 rx.cond(switch.on, "Turned on by ", "Turned off by "),
                 switch.by,
                 " at ",
                 switch.at,
                 " UTC: ",
                 switch.reason,
-                class_name="muted",
             ),
         ),
         for_operators(
@@ -90,10 +89,9 @@ def trust() -> rx.Component:
     """Render the trust level and history of each class of actions, and the form for setting the level."""
     return panel(
         "Trust in actions",
-        rx.el.p(
+        muted(
             "An action runs only if both the policy and its trust level allow it. Repeated successes raise the "
-            "level. The level drops immediately if an action fails or is rolled back.",
-            class_name="muted",
+            "level. The level drops immediately if an action fails or is rolled back."
         ),
         rows(by_row(LiveState.trust), _class, empty("Loading."), class_name="trust"),
         for_operators(
@@ -127,7 +125,7 @@ def _class(row: TrustClassRow) -> rx.Component:
             ),
             _standing("Real incidents", row.live),
             _standing("Practice incidents", row.practice),
-            rows(row.history, _change, rx.el.p("No changes yet.", class_name="muted"), ordered=True),
+            rows(row.history, _change, muted("No changes yet."), ordered=True),
         ),
         data_action=row.action,
         key=row.action,
@@ -148,9 +146,7 @@ def _level(cell: TrustCell) -> rx.Component:
 
 
 def _change(row: TrustChangeRow) -> rx.Component:
-    return rx.el.li(
-        rx.el.time(row.at, " UTC", class_name="muted"), rx.el.p(row.text), rx.el.p(row.reason, class_name="muted")
-    )
+    return rx.el.li(rx.el.time(row.at, " UTC", class_name="muted"), rx.el.p(row.text), muted(row.reason))
 
 
 def advice(incident: rx.Var[str] | str) -> rx.Component:
@@ -181,9 +177,8 @@ def quarantined() -> rx.Component:
         LiveState.quarantined,
         panel(
             "Quarantined agents",
-            rx.el.p(
-                "The votes of quarantined agents do not count in real incidents. A decision still needs 4 of 5 votes.",
-                class_name="muted",
+            muted(
+                "The votes of quarantined agents do not count in real incidents. A decision still needs 4 of 5 votes."
             ),
             rx.el.ul(rx.foreach(LiveState.quarantined, _quarantined), class_name="rows"),
             outcome("quarantined"),

@@ -31,8 +31,6 @@ T = TypeVar("T")
 
 
 class ControlState(OperatorState):
-    """The controls of /ops."""
-
     @rx.event(background=True)
     async def approve(self, form: Form) -> None:
         """Approve a plan, either as proposed or with modified arguments."""

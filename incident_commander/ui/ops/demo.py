@@ -6,17 +6,17 @@ from ...views.pages.demo import DemoStep
 from ..components.badges import chip
 from ..components.charts import plot
 from ..components.icons import icon
+from ..components.panels import event_button
 from .state import LiveState, OpsState
 
 
 def demo_button(style: str = "primary") -> rx.Component:
     """Render the button that starts or joins the demo and navigates to /ops. `style` is the button's CSS class."""
     return rx.el.span(
-        rx.el.button(
+        event_button(
             icon("play"),
             rx.cond(OpsState.demo_starting, "Starting the demo…", "Run a demo incident"),
-            type="button",
-            class_name=style,
+            style=style,
             aria_busy=OpsState.demo_starting,
             on_click=OpsState.run_demo,
         ),

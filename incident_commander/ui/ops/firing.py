@@ -10,7 +10,7 @@ from ..components.badges import chip
 from ..components.browser import LongName
 from ..components.dialogs import opener
 from ..components.icons import icon
-from ..components.panels import empty, expandable, first_rows, line, panel, rows
+from ..components.panels import empty, expandable, first_rows, line, muted, panel, rows
 from ..hosting.links import server_link
 from ..reflex_internals import by_row
 from .people import IS_OPEN
@@ -50,7 +50,7 @@ def alerts() -> rx.Component:
     return panel(
         "Alerts",
         first_rows(by_row(LiveState.alerts), _alert, _UNFOLDED, empty("No alerts are stored with this incident.")),
-        rx.cond(LiveState.firing.more != "", rx.el.p(LiveState.firing.more, " ", everything, class_name="muted")),
+        rx.cond(LiveState.firing.more != "", muted(LiveState.firing.more, " ", everything)),
         name="alerts",
     )
 

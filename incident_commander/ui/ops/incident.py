@@ -10,7 +10,8 @@ from ..components import commands
 from ..components.badges import provenance
 from ..components.charts import sparkline
 from ..components.decision import gap
-from ..components.panels import empty, first_rows, folded_panel, line, panel, rows
+from ..components.operator import checkbox
+from ..components.panels import empty, first_rows, folded_panel, line, muted, panel, rows
 from ..components.timeline import event
 from ..hosting.links import server_link
 from ..reflex_internals import by_row
@@ -139,7 +140,7 @@ def also_changed(*more: rx.Component) -> rx.Component:
 def _changed(row: ChangedRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(rx.el.code(row.metric), " of ", rx.el.strong(row.subject), " ", row.change, "."),
-        rx.cond(row.help != "", rx.el.p(row.help, class_name="muted")),
+        rx.cond(row.help != "", muted(row.help)),
     )
 
 
@@ -192,7 +193,7 @@ def timeline() -> rx.Component:
     """Render this incident's ledger events, newest first."""
     return panel(
         "Timeline",
-        rx.el.label(rx.el.input(type="checkbox"), rx.el.span("Show every event"), class_name="tick"),
+        checkbox("Show every event"),
         rows(
             by_row(LiveState.timeline),
             event,
@@ -202,10 +203,9 @@ def timeline() -> rx.Component:
         ),
         rx.cond(
             IS_STORED,
-            rx.el.p(
+            muted(
                 "These are the newest events, with times in UTC. ",
                 server_link("Open all as JSON", f"/api/incidents/{LiveState.head.id}/timeline"),
-                class_name="muted",
             ),
         ),
         name="timeline",

@@ -7,7 +7,7 @@ from ..components.badges import chip
 from ..components.browser import LongName, TabTitle
 from ..components.dialogs import opener
 from ..components.model_trace import model_trace
-from ..components.panels import columns, question, tabs
+from ..components.panels import columns, muted, question, tabs
 from ..reflex_internals import by_row
 from . import decision, incident, learning, people, review
 from .ai import ai_of_incident
@@ -39,7 +39,7 @@ def one_incident() -> rx.Component:
     unknown = message(
         rx.el.h1("Incident not found"),
         rx.el.p("The link may be incomplete, or from another installation."),
-        rx.el.p("Details: ", LiveState.missing, ".", class_name="muted"),
+        muted("Details: ", LiveState.missing, "."),
         rx.el.p(rx.el.a("All incidents", href=PATHS["list"])),
     )
     return live_page(PATHS["list"], rx.cond(LiveState.missing != "", unknown, shown))

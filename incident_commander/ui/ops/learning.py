@@ -5,7 +5,7 @@ import reflex as rx
 from ...views.learning import LabelRow, WeightRow
 from ..components.dialogs import opener
 from ..components.operator import SIGNED_IN, choice, field, may, reason
-from ..components.panels import expandable, panel, rows
+from ..components.panels import expandable, muted, panel, rows
 from .memory_state import CAUSES, LONGEST_NAME
 from .people import IS_REAL, command, command_dialog
 from .state import LiveState
@@ -41,10 +41,7 @@ def correction() -> rx.Component:
         field("Service at fault", "service", max_length=LONGEST_NAME),
         choice("Kind of fault", "fault", CAUSES),
         reason("Reason (optional)", required=False),
-        rx.el.p(
-            "The agents use your answer to improve future diagnoses. You can withdraw it at any time.",
-            class_name="muted",
-        ),
+        muted("The agents use your answer to improve future diagnoses. You can withdraw it at any time."),
         button="Save",
         right="approve",
     )
@@ -57,10 +54,9 @@ def learned_weights() -> rx.Component:
         "reset-weights",
         "Reset the weights",
         reason(),
-        rx.el.p(
+        muted(
             "This restores the default weights. The agents will learn only from causes that you confirm or correct "
-            "from now on. This cannot be undone.",
-            class_name="muted",
+            "from now on. This cannot be undone."
         ),
         right="administer",
     )
@@ -101,5 +97,5 @@ def _label(row: LabelRow) -> rx.Component:
     withdraw = command("Withdraw", "withdraw-label", incident=row.incident)
     return rx.el.li(
         rx.el.div(rx.el.a(row.title, href=row.href), rx.cond(may("approve"), withdraw), class_name="row-line"),
-        rx.el.p(row.said, class_name="muted"),
+        muted(row.said),
     )

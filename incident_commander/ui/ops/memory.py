@@ -6,7 +6,7 @@ from ...views.memory import CalibrationRow, MemoryRow, MemoryView, PatternRow, R
 from ...views.pages.address import INCIDENTS
 from ..components.badges import chip
 from ..components.operator import choice, control_form, for_operators, hidden, may, outcome, reason, submit
-from ..components.panels import placeholder, table
+from ..components.panels import muted, placeholder, table
 from .ai import memory_of_aws
 from .learning import learned_weights
 from .memory_state import CAUSES, MemoryState
@@ -16,11 +16,10 @@ from .state import LiveState
 def memory() -> rx.Component:
     """Show what was learned, in separate panels for real and practice incidents."""
     return rx.el.div(
-        rx.el.p(
+        muted(
             "The agents remember how each incident ended. In a similar incident, they give more weight to the "
             "earlier cause, and less weight to a fix that failed. Memory alone never confirms a "
-            "cause or starts an action.",
-            class_name="muted",
+            "cause or starts an action."
         ),
         rx.cond(LiveState.memory, rx.fragment(rx.foreach(LiveState.memory, _world)), placeholder(4)),
         for_operators(to="correct or remove incidents", right="administer"),
@@ -87,7 +86,7 @@ def _part(title: str, meaning: str, shown: rx.Var[list[object]] | object, conten
 def _pattern(row: PatternRow) -> rx.Component:
     return rx.el.li(
         rx.el.strong(row.cause, " (", row.count, ")"),
-        rx.el.p(row.answer, rx.cond(row.acted, f": {row.success}", ""), class_name="muted"),
+        muted(row.answer, rx.cond(row.acted, f": {row.success}", "")),
     )
 
 
@@ -104,7 +103,7 @@ def _calibration(row: CalibrationRow) -> rx.Component:
 def _incident(row: MemoryRow) -> rx.Component:
     return rx.el.li(
         rx.el.p(rx.el.a(row.title, href=f"{INCIDENTS}{row.incident}")),
-        rx.el.p(row.cause, ". ", row.answer, ".", class_name="muted"),
+        muted(row.cause, ". ", row.answer, "."),
         rx.cond(row.correction != "", rx.el.p("Corrected: ", row.correction, class_name="memory-correction")),
         rx.cond(
             may("administer"),

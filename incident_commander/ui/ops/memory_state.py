@@ -21,8 +21,6 @@ LONGEST_NAME = 128
 
 
 class MemoryState(OperatorState):
-    """The controls of the memory panel."""
-
     @rx.event(background=True)
     async def correct(self, form: dict[str, str]) -> None:
         """Correct the cause of an incident."""

@@ -10,7 +10,7 @@ from ..components.commands import command
 from ..components.graph import graph_node, service_graph
 from ..components.help import help_link
 from ..components.icons import icon
-from ..components.panels import expandable, fact, first_rows, panel, rows
+from ..components.panels import expandable, fact, first_rows, muted, panel, rows
 from ..components.timeline import event
 from ..reflex_internals import by_row
 from .ask import ask
@@ -122,9 +122,7 @@ def _topology() -> rx.Component:
             "Affected services",
             service_graph(graph),
             rx.el.ol(rx.foreach(graph.path, graph_node), class_name="graph-path"),
-            rx.cond(
-                graph.hidden > 0, rx.el.p(graph.hidden, " more affected services are not shown.", class_name="muted")
-            ),
+            rx.cond(graph.hidden > 0, muted(graph.hidden, " more affected services are not shown.")),
             name="topology",
             aside=rx.el.span("Each service is listed before its dependencies", class_name="muted"),
         ),

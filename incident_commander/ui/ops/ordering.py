@@ -6,6 +6,7 @@ from ...actions.catalogue import ActionSpec, ChoiceArgument, NumberArgument, Tex
 from ...domain.texts import wording as text
 from ...views.pages.inaction import ACTIONS
 from ..components.operator import choice, field, option
+from ..components.panels import muted
 from .commands import argument_field
 from .state import LiveState
 
@@ -21,7 +22,7 @@ def no_actions() -> rx.Component:
     """Render the message that the dialog shows when no action is available."""
     return rx.el.div(
         rx.el.p("No actions are set up for the services of this incident."),
-        rx.el.p("Connect a cluster or an AWS account, and choose which actions may run there.", class_name="muted"),
+        muted("Connect a cluster or an AWS account, and choose which actions may run there."),
         rx.el.a("Set up actions", href=ACTIONS, class_name="primary", data_closes=""),
         class_name="no-actions",
     )

@@ -19,8 +19,9 @@ from ..components.operator import (
     problem,
     reason,
     submit,
+    text_area,
 )
-from ..components.panels import expandable
+from ..components.panels import event_button, expandable, muted
 from ..operator import TOAST, OperatorState
 from .bulk.controls import silence_incidents
 from .closing import close_fields, resolve_fields
@@ -52,7 +53,7 @@ def command(
     fill = rx.Var.create({"action": action}).to_string()
     return rx.cond(
         SIGNED_IN,
-        rx.el.button(text, type="button", class_name=style, on_click=run, data_fill=fill),
+        event_button(text, style=style, on_click=run, data_fill=fill),
         opener(text, "operator", style, action=action),
     )
 
@@ -69,7 +70,7 @@ def add_note() -> rx.Component:
 
 def note() -> rx.Component:
     """Render the dialog for adding a note to the timeline."""
-    return command_dialog("note", "Add note", _text("Note", "text", rows=4, required=True, max_length=LONGEST_NOTE))
+    return command_dialog("note", "Add note", text_area("Note", "text", rows=4, required=True, max_length=LONGEST_NOTE))
 
 
 def menu() -> rx.Component:
@@ -126,7 +127,7 @@ def dialogs() -> rx.Component:
             "Hand over",
             colleague_field(),
             field("Message (optional)", "reason", max_length=300),
-            _help("The person is paged immediately, and the incident escalates until somebody acknowledges it."),
+            muted("The person is paged immediately, and the incident escalates until somebody acknowledges it."),
         ),
         command_dialog(
             "edit",
@@ -139,7 +140,7 @@ def dialogs() -> rx.Component:
             "edit",
             "Make public",
             hidden("public", "true"),
-            _help(
+            muted(
                 "Anyone who visits the Transparency page will be able to read this incident, with its alerts, "
                 "evidence and notes."
             ),
@@ -149,14 +150,14 @@ def dialogs() -> rx.Component:
         command_dialog("close", "Close incident", *close_fields()),
         command_dialog("reopen", "Reopen", reason()),
         command_dialog(
-            "snooze", "Snooze", _lasts(), _help("Nobody is notified during this time, unless the incident gets worse.")
+            "snooze", "Snooze", _lasts(), muted("Nobody is notified during this time, unless the incident gets worse.")
         ),
         command_dialog(
             "hint",
             "Give the agents a hint",
             choice("Hint", "kind", hints),
             field("Service name or change reference", "subject", required=True),
-            _help("A hint changes the order of the possible causes. It cannot confirm a cause."),
+            muted("A hint changes the order of the possible causes. It cannot confirm a cause."),
             button="Send hint",
         ),
         command_dialog(
@@ -164,7 +165,7 @@ def dialogs() -> rx.Component:
             "Merge with another incident",
             choices("Incident to merge into this one"),
             reason("Reason (optional)", required=False),
-            _help("A merge cannot be undone, but you can move individual alerts out again."),
+            muted("A merge cannot be undone, but you can move individual alerts out again."),
             above=search_field(),
             button="Merge",
         ),
@@ -226,7 +227,7 @@ def silence() -> rx.Component:
             field("Until (UTC)", "until", type="datetime-local"),
         ),
         reason(),
-        _help(
+        muted(
             "Silenced alerts are stored and investigated. No notifications are sent for them, and the agents do not "
             "act on them."
         ),
@@ -235,7 +236,7 @@ def silence() -> rx.Component:
 
 def _postmortem(do: str, audience: str, title: str, caption: str) -> rx.Component:
     shown = LiveState.postmortem
-    editor = _text(
+    editor = text_area(
         caption,
         "markdown",
         rows=22,
@@ -277,21 +278,13 @@ def filled(name: str) -> rx.Component:
     return rx.el.input(name=name, hidden=True, read_only=True)
 
 
-def _text(caption: str, name: str, **attributes: object) -> rx.Component:
-    return rx.el.label(rx.el.span(caption), rx.el.textarea(name=name, **attributes), class_name="wide")
-
-
 def _lasts() -> rx.Component:
     return choice("For", "lasts", zip(DURATIONS, DURATIONS, strict=True))
 
 
-def _help(text: str) -> rx.Component:
-    return rx.el.p(text, class_name="muted")
-
-
 def order_help() -> rx.Component:
     """Render the help text about the safeguards that apply to a manually ordered action."""
-    return _help(
+    return muted(
         "The action runs without a vote. The policy and the kill switch still apply. If its checks fail, it is rolled "
         "back. Some actions, such as a restart or a webhook, cannot be rolled back."
     )

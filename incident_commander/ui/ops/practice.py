@@ -3,8 +3,8 @@
 import reflex as rx
 
 from ...sandbox.scenarios import load_scenarios
-from ..components.operator import choice, field, for_operators, outcome
-from ..components.panels import panel
+from ..components.operator import checkbox, choice, field, for_operators, outcome
+from ..components.panels import event_button, muted, panel
 from .controls_state import ControlState
 from .state import OpsState
 
@@ -14,20 +14,15 @@ def scenario_form() -> rx.Component:
     scenarios = [("", "A random scenario"), *((each.name, each.title) for each in load_scenarios())]
     return panel(
         "Start a practice incident",
-        rx.el.p(
+        muted(
             "Practice incidents happen in a simulated online shop. They do not affect your systems and are not "
-            "included in the results for real incidents.",
-            class_name="muted",
+            "included in the results for real incidents."
         ),
         rx.el.form(
             choice("Scenario", "scenario", scenarios, id="scenario"),
             field("Case number", "seed", id="seed", input_mode="numeric", placeholder="Random", max_length=10),
-            rx.el.p("The same scenario and case number always give the same incident.", class_name="muted"),
-            rx.el.label(
-                rx.el.input(type="checkbox", name="approver", value="person"),
-                rx.el.span("Ask me to approve actions"),
-                class_name="tick",
-            ),
+            muted("The same scenario and case number always give the same incident."),
+            checkbox("Ask me to approve actions", name="approver", value="person"),
             rx.el.button(
                 rx.cond(OpsState.busy != "", OpsState.busy, "Start scenario"),
                 type="submit",
@@ -52,12 +47,11 @@ def scenario_form() -> rx.Component:
 def _reset() -> rx.Component:
     return rx.el.details(
         rx.el.summary("Reset the practice data"),
-        rx.el.p("This ends all practice runs. Their incidents stay in the list.", class_name="muted"),
+        muted("This ends all practice runs. Their incidents stay in the list."),
         for_operators(
-            rx.el.button(
+            event_button(
                 "End all practice runs",
-                type="button",
-                class_name="danger",
+                style="danger",
                 disabled=ControlState.busy != "",
                 on_click=ControlState.reset_practice,
             ),

@@ -15,8 +15,8 @@ from ..components.badges import chip, provenance
 from ..components.bars import bar_plots
 from ..components.dialogs import dialog, opener
 from ..components.icons import icon
-from ..components.operator import control_form, for_operators, hidden, problem, submit
-from ..components.panels import empty, expandable, panel, scrollable, table
+from ..components.operator import control_form, for_operators, hidden, problem, submit, text_area
+from ..components.panels import empty, expandable, fact, muted, panel, scrollable, table
 from ..hosting.links import server_link
 from ..operator import TOAST, OperatorState, act
 from .state import LiveState, OpsState
@@ -171,7 +171,9 @@ def _estimate() -> rx.Component:
 def _figures(title: str, name: str, shown: tuple[TrendRow, ...], otherwise: rx.Component) -> rx.Component:
     """Render the figures that have a value, and list the others in a collapsed section."""
     known = rx.el.dl(rx.foreach(shown, lambda row: rx.cond(row.known, _figure(row))), class_name="figures results")
-    unknown = rx.el.dl(rx.foreach(shown, lambda row: rx.cond(~row.known, _unknown(row))), class_name="unknown-figures")
+    unknown = rx.el.dl(
+        rx.foreach(shown, lambda row: rx.cond(~row.known, fact(row.name, row.note))), class_name="unknown-figures"
+    )
     listed = rx.fragment(known, expandable("Figures without data", unknown))
     return panel(title, rx.cond(shown, listed, otherwise), name=name)
 
@@ -184,10 +186,6 @@ def _figure(row: TrendRow) -> rx.Component:
         rx.cond(row.change != "", change),
         rx.el.dd(row.note, class_name="figure-note"),
     )
-
-
-def _unknown(row: TrendRow) -> rx.Component:
-    return rx.el.div(rx.el.dt(row.name), rx.el.dd(row.note))
 
 
 def _budget(row: BudgetRow) -> rx.Component:
@@ -205,12 +203,13 @@ def _version(link: VersionLink) -> rx.Component:
 def _editor() -> rx.Component:
     form = control_form(
         *(rx.el.input(name=name, hidden=True, read_only=True) for name in ("window", "revision")),
-        rx.el.label(
-            rx.el.span("Markdown (leave it empty to restore the generated report)"),
-            rx.el.textarea(name="markdown", rows=22, max_length=LONGEST_POSTMORTEM),
-            class_name="wide",
+        text_area(
+            "Markdown (leave it empty to restore the generated report)",
+            "markdown",
+            rows=22,
+            max_length=LONGEST_POSTMORTEM,
         ),
-        rx.el.p("Figures are not updated after an edit. The plots are drawn from the Trend table.", class_name="muted"),
+        muted("Figures are not updated after an edit. The plots are drawn from the Trend table."),
         for_operators(submit("Save the report", _SAVING), to="do this"),
         on_submit=ReportState.save,
         reset=False,

@@ -7,7 +7,7 @@ from ..components.badges import chip
 from ..components.dialogs import opener
 from ..components.icons import icon
 from ..components.operator import control_form, for_operators, hidden, outcome, submit
-from ..components.panels import empty, panel, rows, tabs
+from ..components.panels import empty, event_button, muted, panel, rows, tabs
 from ..components.postmortem import document
 from ..hosting.links import server_link
 from .people import IS_REAL, IS_STORED, command
@@ -30,14 +30,14 @@ def postmortem() -> rx.Component:
     buttons = rx.el.div(
         rx.cond(shown.editable, edit),
         rx.el.button(icon("copy"), "Copy", type="button", class_name="quiet-button", data_copy=shown.markdown),
-        rx.el.button(icon("download"), "Download", type="button", class_name="quiet-button", on_click=download),
+        event_button(icon("download"), "Download", style="quiet-button", on_click=download),
         rx.cond(IS_STORED, server_link("PDF", f"{pdf}&version={shown.number}", "quiet-button")),
         class_name="buttons",
     )
     return panel(
         "Postmortem",
         tabs({"internal": "Internal", "public": "Public"}, shown.audience, "?tab=postmortem&audience=", "Audience"),
-        rx.cond(shown.note != "", rx.el.p(shown.note, class_name="muted")),
+        rx.cond(shown.note != "", muted(shown.note)),
         rx.cond(shown.number != shown.revision, rx.el.p(chip("Earlier version", "degraded", "status"))),
         document(shown.html, shown.figure, shown.html_after),
         name="postmortem",
@@ -94,9 +94,8 @@ def what_if() -> rx.Component:
     )
     return panel(
         "Leave one thing out",
-        rx.el.p(
-            "The agents repeat their last vote, each time without one agent or one kind of telemetry. No action runs.",
-            class_name="muted",
+        muted(
+            "The agents repeat their last vote, each time without one agent or one kind of telemetry. No action runs."
         ),
         rx.cond(
             about.kind == "recording",

@@ -13,8 +13,6 @@ from .commands import Form, after
 
 
 class RiskState(OperatorState):
-    """The controls of risks and of the sources that are scanned."""
-
     @rx.event(background=True)
     async def command(self, form: Form) -> EventSpec | None:
         """Run the command in the form field `do`. If it starts a fix, go to the page on which the fix is approved."""

@@ -15,6 +15,7 @@ from ...domain.practice import ApproverKind
 from ...response.people.permission import TooManyRuns
 from ...views.ops import OpsView
 from ...views.pages.address import Address, incident_href
+from ..demo.address import parse_case
 from ..hosting.links import server_url
 from ..operator import CALLER, allowed_address
 from ..reflex_internals import browser_state
@@ -22,7 +23,6 @@ from ..services import NotRunning, access, running
 
 log = logging.getLogger(__name__)
 
-SEED_LIMIT = 2**32
 PATH = "/ops"
 LONGEST_WAIT_SECONDS = 3600
 """The maximum time for which an open page waits for the incident response to start."""
@@ -172,12 +172,7 @@ def parse_seed(written: str) -> int | None:
     Raises:
         ValueError: The text is not a whole number from 0 to 4294967295.
     """
-    digits = written.strip()
-    if not digits:
-        return None
-    if not (digits.isascii() and digits.isdigit() and len(digits) <= 10 and int(digits) < SEED_LIMIT):
-        raise ValueError(
-            f"The case number {digits[:40]!r} is not a whole number from 0 to {SEED_LIMIT - 1}. "
-            "Leave it empty for a random case."
-        )
-    return int(digits)
+    try:
+        return parse_case(written)
+    except ValueError as error:
+        raise ValueError(f"{error} Leave it empty for a random case.") from None

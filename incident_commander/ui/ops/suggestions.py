@@ -7,7 +7,7 @@ from ..components.badges import chip
 from ..components.dialogs import opener
 from ..components.model_trace import suggestion
 from ..components.operator import reason
-from ..components.panels import panel, rows
+from ..components.panels import muted, panel, rows
 from .people import command_dialog, filled, label, order_help
 from .state import LiveState
 
@@ -17,7 +17,7 @@ _DIALOG = "suggested-order"
 def suggestions(*, first_screen: bool = False) -> rx.Component:
     """Render the model's suggestions or its current activity. Render nothing if no model has investigated."""
     shown = LiveState.suggestions
-    caution = rx.el.p("The citations were checked, but the model's conclusion was not.", class_name="muted")
+    caution = muted("The citations were checked, but the model's conclusion was not.")
     suggested = panel(
         "Suggested by the model",
         rx.cond(shown.status != "", rx.el.p(shown.status, class_name="muted", data_running=shown.running)),
@@ -39,10 +39,9 @@ def order_dialog() -> rx.Component:
         "Run the suggested action",
         *map(filled, ("action", "target", "arguments")),
         rx.el.p(rx.el.output(name="text"), rx.el.output(name="effect"), class_name="offered"),
-        rx.el.p(
+        muted(
             "The agents have not confirmed this cause. The action will run on your authority and be recorded in "
-            "your name.",
-            class_name="muted",
+            "your name."
         ),
         reason(),
         order_help(),

@@ -9,7 +9,7 @@ from ...views.setup import ChannelRow
 from ..components.commands import command
 from ..components.dialogs import dialog, opener
 from ..components.operator import control_form, field, for_operators, problem, submit
-from ..components.panels import expandable, rows
+from ..components.panels import expandable, muted, rows
 from ..hosting.links import server_link
 from .parts import IS_ADMIN, button, result, step, trial
 from .state import SetupState
@@ -93,10 +93,7 @@ def alerts() -> rx.Component:
 
 def metrics() -> rx.Component:
     """Render the form for Prometheus."""
-    kept = rx.el.p(
-        f"A {_VIEW.prometheus_credentials} is saved. Leave these fields empty to keep it for the same URL.",
-        class_name="muted",
-    )
+    kept = muted(f"A {_VIEW.prometheus_credentials} is saved. Leave these fields empty to keep it for the same URL.")
     is_next = _VIEW.metrics.state == "todo"
     form = rx.el.form(
         field(
@@ -160,9 +157,8 @@ def notifications() -> rx.Component:
             class_name="control-form url-and-name",
             key=SetupState.saves,
         ),
-        rx.el.p(
-            "The URL is stored encrypted and never shown again. When you save it, open incidents are sent there too.",
-            class_name="muted",
+        muted(
+            "The URL is stored encrypted and never shown again. When you save it, open incidents are sent there too."
         ),
         rx.el.div(button("Test and save", "save notifications", rx.cond(is_next, "primary", "secondary"))),
         on_submit=SetupState.add_channel,
@@ -177,13 +173,12 @@ def notifications() -> rx.Component:
             SetupState.ready & ~_VIEW.notifications_locked, for_operators(form, to="add a channel", right="administer")
         ),
         result("notifications"),
-        rx.el.p(
+        muted(
             "You can also use any of more than 100 ",
             rx.el.a("Apprise URLs", href="https://appriseit.com/services/", target="_blank", rel="noreferrer"),
             ". To page people on a rotation, set up ",
             rx.el.a("on-call schedules", href="/ops/on-call"),
             ".",
-            class_name="muted",
         ),
     )
 
@@ -228,7 +223,7 @@ def dialogs() -> rx.Component:
 
 def _channel(row: ChannelRow) -> rx.Component:
     return rx.el.li(
-        rx.el.div(rx.el.strong(row.name), rx.el.p(row.detail, class_name="muted")),
+        rx.el.div(rx.el.strong(row.name), muted(row.detail)),
         rx.cond(IS_ADMIN & row.is_saved, opener("Remove", "remove-channel", "quiet-button", name=row.name)),
         trial("notifications", "Send a test", name=row.name),
         data_channel=row.name,

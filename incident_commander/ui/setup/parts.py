@@ -7,7 +7,7 @@ from ..components.health import health_rows
 from ..components.help import help_link
 from ..components.icons import icon
 from ..components.operator import hidden, may
-from ..components.panels import rows
+from ..components.panels import muted, rows
 from ..operator import OperatorState
 from .state import SetupState
 
@@ -54,7 +54,7 @@ def step(name: str, purpose: str, *content: rx.Component) -> rx.Component:
         rx.cond(SetupState.ready, rx.el.span(found.status, class_name="step-status", data_state=found.state)),
     )
     body = rx.el.div(
-        rx.el.p(purpose, " ", help_link(_GUIDES[name], name), class_name="muted"),
+        muted(purpose, " ", help_link(_GUIDES[name], name)),
         health_rows(found.rows),
         rows(found.configured, _configured, class_name="configured"),
         *content,

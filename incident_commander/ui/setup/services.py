@@ -8,7 +8,7 @@ from ...views.setup_services import ServiceRow
 from ..components.dialogs import dialog, opener
 from ..components.graph import service_graph
 from ..components.operator import choice, control_form, field, hidden, problem, submit
-from ..components.panels import expandable, rows
+from ..components.panels import expandable, muted, rows
 from .parts import IS_ADMIN, result, step
 from .state import SetupState
 
@@ -21,12 +21,12 @@ _CORRECTIONS = {
 
 def services() -> rx.Component:
     """Render the graph, the services, and the forms that confirm them and undo corrections."""
-    legend = rx.el.p("Calls go from left to right. A dashed line is an assumed call.", class_name="muted")
+    legend = muted("Calls go from left to right. A dashed line is an assumed call.")
     assumed = (rx.el.input(type="checkbox", name="assumed"), "Also confirm the assumed calls, which were not observed")
     confirm = control_form(
         hidden("shown", _VIEW.shown),
         rx.cond(_VIEW.assumed > 0, rx.el.label(*assumed, class_name="tick")),
-        rx.el.p(CONFIRMING, class_name="muted"),
+        muted(CONFIRMING),
         rx.el.div(submit("Confirm everything shown", "save services", "secondary"), class_name="wide"),
         on_submit=SetupState.change_services,
     )
@@ -51,7 +51,7 @@ def correction_dialog() -> rx.Component:
         choice("Correction", "about", _CORRECTIONS.items()),
         field("Other service, machine or kind", "value", list="names"),
         rx.el.datalist(names, *(rx.el.option(value=kind) for kind in KINDS), id="names"),
-        rx.el.p(CONFIRMING, class_name="muted"),
+        muted(CONFIRMING),
         problem("toast:correct"),
         submit("Save", "toast:correct"),
         on_submit=SetupState.change_services,

@@ -102,7 +102,6 @@ class SetupState(OperatorState):
 
     @rx.event(background=True)
     async def disconnect_prometheus(self, form: Form) -> None:
-        """Remove the saved Prometheus connection."""
 
         async def change(setup: Setup, by: str) -> SetupResult:
             await setup.changes.disconnect_prometheus(by)

@@ -13,7 +13,7 @@ from ...domain.fault import VoterFault
 from ...domain.texts.wording import sentence
 from ...views.rounds import tolerance_text
 
-HONEST = "honest"
+HONEST, ABSENT = "honest", "absent"
 CHOICES: tuple[str, ...] = (HONEST, *FAULT_KINDS)
 """The options for an agent."""
 
@@ -31,17 +31,18 @@ class NoSuchFault(ValueError):
     """Raised when an agent or fault does not exist. The message lists the valid names."""
 
 
-def agent_rows(faults: Mapping[Voter, VoterFault]) -> list[AgentRow]:
-    """Return the five agents with their faults."""
+def agent_rows(chosen: Mapping[Voter, str]) -> list[AgentRow]:
+    """Return the five agents with the options chosen for them."""
     return [
-        AgentRow(
-            voter=voter,
-            label=sentence(voter),
-            fault=faults.get(voter, HONEST),
-            does=DESCRIPTIONS[faults[voter]] if voter in faults else "votes on its own evidence",
-        )
+        AgentRow(voter=voter, label=sentence(voter), fault=chosen.get(voter, HONEST), does=_does(chosen.get(voter)))
         for voter in VOTERS
     ]
+
+
+def _does(chosen: str | None) -> str:
+    if chosen == ABSENT:
+        return "does not vote, but still counts as one of the five"
+    return next((DESCRIPTIONS[kind] for kind in FAULT_KINDS if kind == chosen), "votes on its own evidence")
 
 
 def agent_fields(

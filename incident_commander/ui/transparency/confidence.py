@@ -7,7 +7,7 @@ from ...views.recording.confidence import ForecastRow, LikelihoodRow, SurenessRo
 from ..components.badges import chip
 from ..components.charts import chart
 from ..components.decision import gap, prediction
-from ..components.panels import columns, empty, expandable, fact, folded_panel, panel, rows, scrollable, table
+from ..components.panels import columns, empty, expandable, fact, folded_panel, muted, panel, rows, scrollable, table
 from .evidence import HOW_CHECKED
 from .state import TransparencyState
 
@@ -88,7 +88,7 @@ def _forecasts() -> rx.Component:
 
 
 def _forecast(forecast: ForecastRow) -> rx.Component:
-    return prediction(forecast.row, rx.cond(forecast.interval != "", rx.el.p(forecast.interval, class_name="muted")))
+    return prediction(forecast.row, rx.cond(forecast.interval != "", muted(forecast.interval)))
 
 
 def _held() -> rx.Component:

@@ -8,7 +8,7 @@ from ...views.recording.proof import ProofStep
 from ...views.recording.tampering import Tampering
 from ..components import decision
 from ..components.icons import icon
-from ..components.panels import columns, empty, expandable, fact, folded_panel, panel, rows
+from ..components.panels import columns, empty, event_button, expandable, fact, folded_panel, muted, panel, rows
 from ..components.timeline import event
 from ..components.votes import vote, votes_panel
 from .evidence import ask_for, produced_by, what_is_there
@@ -71,7 +71,7 @@ def _certificate() -> rx.Component:
     shown, proof = TransparencyState.decisions.certificate, TransparencyState.proof
     return panel(
         "Certificate",
-        rx.el.p("The agents can run a plan only with a certificate: its signed votes.", class_name="muted"),
+        muted("The agents can run a plan only with a certificate: its signed votes."),
         rx.cond(
             shown.there,
             expandable(
@@ -88,13 +88,8 @@ def _certificate() -> rx.Component:
             empty("There is no certificate. ", shown.reason),
         ),
         rx.el.div(
-            rx.el.button(
-                icon("shield-check"),
-                "Verify",
-                type="button",
-                class_name="primary",
-                id="verify",
-                on_click=TransparencyState.verify,
+            event_button(
+                icon("shield-check"), "Verify", style="primary", id="verify", on_click=TransparencyState.verify
             ),
             rx.el.span("Checks every signature, hash and vote count."),
             class_name="verify",
@@ -133,13 +128,7 @@ def _certificate() -> rx.Component:
         rx.el.div(
             rx.el.p("To see the checks fail, alter a copy:"),
             *(
-                rx.el.button(
-                    words,
-                    type="button",
-                    class_name="secondary",
-                    disabled=~shown.there if what != "event" else False,
-                    on_click=_tamper(what),
-                )
+                event_button(words, disabled=~shown.there if what != "event" else False, on_click=_tamper(what))
                 for what, words in _TAMPERINGS
             ),
             class_name="tamper",

@@ -6,7 +6,7 @@ from ...domain.ballot import VOTERS
 from ...domain.texts.wording import sentence
 from ..components.badges import chip, provenance
 from ..components.operator import choice, control_form, for_operators, outcome, reason, submit
-from ..components.panels import columns, empty, panel, rows
+from ..components.panels import columns, empty, muted, panel, rows
 from .agents import CHOICES, HONEST, AgentRow
 from .live_faults_state import CONTROL, ChangeRow, LiveFaultsState
 from .rounds import rounds
@@ -17,10 +17,9 @@ def live_faults() -> rx.Component:
     return rx.fragment(
         rx.el.header(
             rx.el.h1("Inject faults into live agents"),
-            rx.el.p(
+            muted(
                 "These faults affect the votes on all real incidents until they are removed. Use them to test how "
-                "voting handles a faulty agent. An injected fault can stop the agents from fixing a real incident.",
-                class_name="muted",
+                "voting handles a faulty agent. An injected fault can stop the agents from fixing a real incident."
             ),
             class_name="trial-head",
         ),
@@ -28,9 +27,7 @@ def live_faults() -> rx.Component:
             LiveFaultsState.off != "",
             rx.el.div(
                 rx.el.p(rx.el.strong("The live agents are not available now. "), LiveFaultsState.off),
-                rx.el.p(
-                    "You can still view recordings, use the What if tab and start your own runs.", class_name="muted"
-                ),
+                muted("You can still view recordings, use the What if tab and start your own runs."),
                 class_name="panel problem-panel",
                 role="alert",
                 id="live-off",
@@ -52,12 +49,7 @@ def _standing() -> rx.Component:
             LiveFaultsState.vote.quarantined,
             rx.fragment(
                 rx.el.ul(rx.foreach(LiveFaultsState.vote.quarantined, rx.el.li), class_name="quarantined"),
-                rx.el.p(
-                    "An admin can release it under ",
-                    rx.el.a("Automation", href="/ops/automation"),
-                    ".",
-                    class_name="muted",
-                ),
+                muted("An admin can release it under ", rx.el.a("Automation", href="/ops/automation"), "."),
             ),
         ),
         name="live-agents",

@@ -5,7 +5,7 @@ import reflex as rx
 from ...domain.texts.wording import sentence
 from ..components.badges import chip, provenance
 from ..components.icons import icon
-from ..components.panels import columns, empty, panel, rows
+from ..components.panels import columns, empty, event_button, muted, panel, rows
 from ..components.seed import seed_field
 from ..demo.state import ScenarioCard
 from .address import PATH, TABS, YOURS, tab_label
@@ -19,10 +19,9 @@ def own_run() -> rx.Component:
     return rx.fragment(
         rx.el.header(
             rx.el.h1("Inject faults in your own run"),
-            rx.el.p(
+            muted(
                 "Make some agents lie or fail during a simulated incident, and see how that affects the vote. Only "
-                "you can see this run. It affects nothing else, and you do not need to sign in.",
-                class_name="muted",
+                "you can see this run. It affects nothing else, and you do not need to sign in."
             ),
             class_name="trial-head",
         ),
@@ -69,13 +68,12 @@ def _form() -> rx.Component:
             rx.el.div(
                 rx.cond(
                     OwnRunState.running,
-                    rx.el.button("Stop this run", type="button", class_name="secondary", on_click=OwnRunState.cancel),
+                    event_button("Stop this run", on_click=OwnRunState.cancel),
                     rx.el.button(icon("play"), "Run", type="submit", class_name="primary", id="own-run"),
                 ),
-                rx.el.button(
+                event_button(
                     "Make all honest",
-                    type="button",
-                    class_name="quiet-button",
+                    style="quiet-button",
                     on_click=OwnRunState.all_honest,
                     disabled=OwnRunState.running,
                 ),

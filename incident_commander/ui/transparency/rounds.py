@@ -11,7 +11,6 @@ from ..components.votes import quorum_bar, vote
 
 
 def rounds(views: Sequence[RoundView]) -> rx.Component:
-    """Render the rounds in order."""
     return rx.el.ol(rx.foreach(views, _round), class_name="rounds")
 
 

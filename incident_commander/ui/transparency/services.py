@@ -9,7 +9,7 @@ from ..components.badges import source_note
 from ..components.commands import command
 from ..components.insights import insight
 from ..components.model_trace import model_trace
-from ..components.panels import columns, empty, folded_panel, panel, rows
+from ..components.panels import columns, empty, folded_panel, muted, panel, rows
 from .state import TransparencyState
 
 
@@ -66,10 +66,7 @@ def _answers() -> rx.Component:
     shown = TransparencyState.services
     return folded_panel(
         "Answers",
-        rx.el.p(
-            "These answers are for people to read. They do not affect the diagnosis or the vote.",
-            class_name="muted",
-        ),
+        muted("These answers are for people to read. They do not affect the diagnosis or the vote."),
         rx.cond(
             shown.trouble != "", rx.el.p("Some AI services were not available: ", shown.trouble, class_name="problem")
         ),
@@ -120,7 +117,7 @@ def _call(row: CallRow) -> rx.Component:
             rx.cond(row.request != "", rx.el.span("request ", rx.el.code(row.request))),
             class_name="row-meta",
         ),
-        rx.cond(row.failed != "", rx.el.p("No answer: ", row.failed, class_name="muted")),
-        rx.cond(row.fell_back != "", rx.el.p("Fallback for ", row.fell_back, class_name="muted")),
+        rx.cond(row.failed != "", muted("No answer: ", row.failed)),
+        rx.cond(row.fell_back != "", muted("Fallback for ", row.fell_back)),
         data_by=row.by,
     )

@@ -50,15 +50,11 @@ class CardRow(Value):
 
 
 class OpenedClaim(Value):
-    """The evidence for an expanded statement, with a chart of its metric.
-
-    If there is no evidence, `missing` says why.
-    """
+    """The evidence for an expanded statement, with a chart of its metric."""
 
     evidence: EvidenceView = EvidenceView()
     chart: ChartView = ChartView()
     drawn: bool = False
-    missing: str = ""
 
 
 class TransparencyState(rx.State):

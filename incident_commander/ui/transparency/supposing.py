@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from ...consensus.faults import DESCRIPTIONS, FAULT_KINDS
+from ...consensus.faults import FAULT_KINDS
 from ...consensus.rule import rule
 from ...domain.ballot import VOTERS, Voter
 from ...domain.base import ServiceName, Value
@@ -15,9 +15,8 @@ from ...replay.recording import Recording
 from ...replay.vote_again import SIGNALS
 from ...replay.what_if import WhatIf
 from ...views.recording.what_if import LEFT_OUT
-from .agents import HONEST, AgentRow, fault_named
+from .agents import ABSENT, HONEST, fault_named
 
-ABSENT = "absent"
 CHOICES: tuple[tuple[str, str], ...] = (
     (HONEST, sentence(HONEST)),
     (ABSENT, sentence(LEFT_OUT)),
@@ -44,14 +43,6 @@ class MetricRow(Value):
 
 class NotSupposable(ValueError):
     """Raised when the form asks for impossible conditions. The message says what is possible."""
-
-
-def supposed_rows(chosen: Mapping[Voter, str]) -> list[AgentRow]:
-    """Return the five agents with the options chosen for them."""
-    return [
-        AgentRow(voter=voter, label=sentence(voter), fault=chosen.get(voter, HONEST), does=_does(chosen.get(voter)))
-        for voter in VOTERS
-    ]
 
 
 def metric_rows(recording: Recording) -> list[MetricRow]:
@@ -148,9 +139,3 @@ def _required(form: Mapping[str, object]) -> int | None:
 
 def _name(metric: tuple[str, str]) -> str:
     return "/".join(metric)
-
-
-def _does(chosen: str | None) -> str:
-    if chosen == ABSENT:
-        return "does not vote, but still counts as one of the five"
-    return next((DESCRIPTIONS[kind] for kind in FAULT_KINDS if kind == chosen), "votes on its own evidence")

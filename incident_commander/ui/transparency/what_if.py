@@ -7,7 +7,8 @@ from ...replay.vote_again import SIGNALS
 from ...views.recording.what_if import FactRow, TriedRow
 from ..components.badges import chip, provenance
 from ..components.icons import icon
-from ..components.panels import columns, empty, expandable, panel, rows, table
+from ..components.operator import checkbox
+from ..components.panels import columns, empty, event_button, expandable, muted, panel, rows, table
 from .agents import agent_fields
 from .rounds import rounds
 from .supposing import CHOICES, SIGNAL_WORDS, MetricRow
@@ -25,12 +26,12 @@ def what_if() -> rx.Component:
 
 def _form() -> rx.Component:
     busy = WhatIfState.busy != ""
+    signals = (checkbox(SIGNAL_WORDS[each].capitalize(), name=f"without-{each}") for each in SIGNALS)
     return panel(
         "Change the conditions",
-        rx.el.p(
+        muted(
             "See how the agents would have voted on this incident under different conditions. The diagnosis, the "
-            "plans and the votes are computed again. What would happen after the vote is not simulated.",
-            class_name="muted",
+            "plans and the votes are computed again. What would happen after the vote is not simulated."
         ),
         rx.el.form(
             agent_fields(
@@ -44,7 +45,7 @@ def _form() -> rx.Component:
             ),
             rx.el.fieldset(
                 rx.el.legend("Evidence to hide from all agents"),
-                rx.el.div(*(_signal(signal, SIGNAL_WORDS[signal]) for signal in SIGNALS), class_name="ticks"),
+                rx.el.div(*signals, class_name="ticks"),
                 rx.el.label("Hide one metric", html_for="what-if-metric"),
                 rx.el.select(
                     rx.el.option("None", value=""),
@@ -78,13 +79,7 @@ def _form() -> rx.Component:
                     disabled=busy,
                     id="suppose",
                 ),
-                rx.el.button(
-                    "Reset",
-                    type="button",
-                    class_name="quiet-button",
-                    on_click=WhatIfState.suppose_nothing,
-                    disabled=busy,
-                ),
+                event_button("Reset", style="quiet-button", on_click=WhatIfState.suppose_nothing, disabled=busy),
                 class_name="trial-buttons",
             ),
             on_submit=WhatIfState.suppose,
@@ -97,7 +92,7 @@ def _form() -> rx.Component:
                 busy,
                 rx.el.p(
                     WhatIfState.busy,
-                    rx.el.button("Stop", type="button", class_name="quiet-button", on_click=WhatIfState.cancel),
+                    event_button("Stop", style="quiet-button", on_click=WhatIfState.cancel),
                     class_name="row-line",
                 ),
             ),
@@ -107,12 +102,6 @@ def _form() -> rx.Component:
         ),
         name="suppose-form",
         aside=provenance("simulated", "computed again"),
-    )
-
-
-def _signal(signal: str, words: str) -> rx.Component:
-    return rx.el.label(
-        rx.el.input(type="checkbox", name=f"without-{signal}"), rx.el.span(words.capitalize()), class_name="tick"
     )
 
 
@@ -130,7 +119,7 @@ def _outcome() -> rx.Component:
                 rx.el.strong(view.verdict), rx.el.span(": ", view.title), class_name="flips", data_flips=view.flips
             ),
             rx.el.p(rx.el.strong(view.decision), chip(view.ending_text, view.ending, "ending"), class_name="row-line"),
-            rx.el.p(view.why, class_name="muted"),
+            muted(view.why),
             rx.cond(view.threshold != "", rx.el.p(view.threshold, class_name="meaning")),
             rx.cond(
                 view.differs != "",
@@ -140,10 +129,7 @@ def _outcome() -> rx.Component:
                     class_name="problem",
                     id="differs",
                 ),
-                rx.el.p(
-                    "Without your changes, repeating the vote gives the same result as the recording.",
-                    class_name="muted",
-                ),
+                muted("Without your changes, repeating the vote gives the same result as the recording."),
             ),
             rx.el.div(table((rx.el.td(), "Without changes", "With changes"), view.facts, _fact), class_name="beside"),
             rx.el.h3("The vote with your changes"),
@@ -178,20 +164,13 @@ def _recorded() -> rx.Component:
 def _search() -> rx.Component:
     return panel(
         "What changes the decision",
-        rx.el.p(
+        muted(
             "The search repeats the vote many times, with one change each time. It leaves out each agent, injects each "
-            "fault, varies the number of votes needed, and hides each kind of evidence and the most important metrics.",
-            class_name="muted",
+            "fault, varies the number of votes needed, and hides each kind of evidence and the most important metrics."
         ),
         rx.el.div(
-            rx.el.button(
-                icon("search"),
-                "Search",
-                type="button",
-                class_name="secondary",
-                on_click=WhatIfState.search,
-                disabled=WhatIfState.busy != "",
-                id="search",
+            event_button(
+                icon("search"), "Search", on_click=WhatIfState.search, disabled=WhatIfState.busy != "", id="search"
             ),
             rx.el.span(WhatIfState.searched, role="status", id="searched"),
             class_name="trial-buttons",

@@ -20,9 +20,9 @@ from ...views.recording.what_if import AsRecorded, TriedRow, WhatIfView, as_reco
 from ..following import Presence
 from ..services import NotRunning, recordings
 from ..viewers import while_wanted
-from .agents import AgentRow, NoSuchFault, voter_named
+from .agents import AgentRow, NoSuchFault, agent_rows, voter_named
 from .state import TransparencyState
-from .supposing import MetricRow, NotSupposable, choice_named, metric_rows, question_of, supposed_rows
+from .supposing import MetricRow, NotSupposable, choice_named, metric_rows, question_of
 
 log = logging.getLogger(__name__)
 
@@ -87,7 +87,7 @@ class WhatIfState(rx.State):
         except (NoSuchFault, NotSupposable) as error:
             self.problem = str(error)
             return
-        self.problem, self.agents = "", supposed_rows(self._chosen)
+        self.problem, self.agents = "", agent_rows(self._chosen)
 
     @rx.event()
     async def suppose_nothing(self) -> None:
@@ -177,7 +177,7 @@ class WhatIfState(rx.State):
         return self._turn
 
     def _fill(self) -> None:
-        self.agents, self.required = supposed_rows(self._chosen), str(rule().required)
+        self.agents, self.required = agent_rows(self._chosen), str(rule().required)
         self.written_anew += 1
 
     async def _recording(self) -> Recording | None:

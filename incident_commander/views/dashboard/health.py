@@ -30,7 +30,6 @@ class HealthSummary(Value):
 
 
 def health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
-    """Summarise the health of the dependencies."""
     names = {state: [row.name for row in rows if row.state == state] for state in STATE_NAMES}
     groups = tuple(
         HealthGroup(state=state, text=STATE_NAMES[state], names=some_of(each, MOST_NAMES))

@@ -27,8 +27,6 @@ NOT_CONNECTED = "Not connected"
 
 
 class TileLine(Value):
-    """A detail of a tile."""
-
     name: str
     value: str
 

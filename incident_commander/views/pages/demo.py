@@ -32,8 +32,6 @@ _TICK_MINUTES = (-10, -5, 0, 5)
 
 
 class DemoStep(Value):
-    """One step of the stage strip."""
-
     label: str
     state: Literal["done", "active", "pending"]
 

@@ -95,8 +95,6 @@ class FigureRow(Value):
 
 
 class AnalyticsView(Value):
-    """The Analytics tab."""
-
     durations: tuple[DurationRow, ...] = ()
     simulated_total: str = ""
     measured_total: str = ""

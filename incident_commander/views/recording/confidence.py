@@ -15,13 +15,11 @@ from ...domain.texts.fault_texts import cause_phrase
 from ...replay.recording import Recording
 from ..findings import GapRow, PredictionRow, gap_rows, prediction_rows, times_text
 from .claims import interval_text
-from .producers import ProducerRow, producer_row
 
 
 class LikelihoodRow(Value):
     """A possible cause with its probability. `true` marks the real cause, which was hidden from the agents."""
 
-    claim: str
     text: str
     probability: float
     probability_text: str
@@ -37,7 +35,6 @@ class SurenessRow(Value):
     confidence: float
     confidence_text: str
     why: str
-    producer: ProducerRow
 
 
 class ForecastRow(Value):
@@ -45,7 +42,6 @@ class ForecastRow(Value):
 
     row: PredictionRow
     interval: str
-    probability: float
 
 
 class TruthView(Value):
@@ -124,7 +120,7 @@ def confidence_view(recording: Recording) -> ConfidenceView:
         hypotheses=tuple(_likelihood(recording, diagnosis, each) for each in ranked),
         rest=_rest(ranked),
         margin=margin_text(ranked),
-        agents=tuple(_sureness(recording, record)),
+        agents=tuple(_sureness(record)),
         forecasts=_forecasts(record),
         calibration=_calibration(record),
         truth=_truth(recording, record),
@@ -137,7 +133,6 @@ def confidence_view(recording: Recording) -> ConfidenceView:
 def _likelihood(recording: Recording, diagnosis: Diagnosis, hypothesis: Hypothesis) -> LikelihoodRow:
     answer = recording.answer
     return LikelihoodRow(
-        claim=f"hypothesis.{hypothesis.rank}",
         text=cause_title(hypothesis.fault, hypothesis.service),
         probability=hypothesis.probability,
         probability_text=text.share(hypothesis.probability),
@@ -187,7 +182,7 @@ def _doubts(ranked: Sequence[Hypothesis]) -> Iterator[str]:
         yield f"This observation makes the leading cause {less} less likely: {each.what.removesuffix('.')}."
 
 
-def _sureness(recording: Recording, record: IncidentRecord) -> Iterator[SurenessRow]:
+def _sureness(record: IncidentRecord) -> Iterator[SurenessRow]:
     reasons = {str(signed.ballot.voter): text.vote_reason(signed.ballot.judgement) for signed in record.ballots}
     for event in record.of_kind("agent.ran"):
         run = AgentRun.model_validate(event.payload)
@@ -199,13 +194,12 @@ def _sureness(recording: Recording, record: IncidentRecord) -> Iterator[Sureness
             confidence=run.confidence or 0.0,
             confidence_text=text.share(run.confidence) if run.confidence is not None else "failed",
             why=run.error or (reasons.get(run.agent, "") if voted else f"It read {read}."),
-            producer=producer_row(recording, run.agent),
         )
 
 
 def _forecasts(record: IncidentRecord) -> tuple[ForecastRow, ...]:
     return tuple(
-        ForecastRow(row=row, interval=interval_text(prediction), probability=prediction.probability)
+        ForecastRow(row=row, interval=interval_text(prediction))
         for row, prediction in zip(prediction_rows(record), record.predictions, strict=True)
     )
 

@@ -82,16 +82,12 @@ class CertificateView(Value):
     reason: str = ""
     plan: str = ""
     plan_digest: str = ""
-    round: int = 0
     rule: str = ""
     ballots: str = ""
     issued: str = ""
 
 
 class DecisionsView(Value):
-    """The Decisions tab."""
-
-    voters: tuple[str, ...] = ()
     alternatives: tuple[AlternativeRow, ...] = ()
     quorum: QuorumView = QuorumView()
     ballots: tuple[BallotRow, ...] = ()
@@ -109,7 +105,6 @@ def decisions_view(recording: Recording) -> DecisionsView:
         return DecisionsView()
     quorum = quorum_view(record, rule_of(record))
     return DecisionsView(
-        voters=tuple(text.sentence(voter) for voter in VOTERS),
         alternatives=_alternatives(record),
         quorum=quorum,
         ballots=_ballots(record, quorum),
@@ -234,7 +229,6 @@ def _certificate(record: IncidentRecord) -> CertificateView:
         there=True,
         plan=text.plan_text(record.plan(certificate.plan_digest)),
         plan_digest=certificate.plan_digest,
-        round=certificate.round,
         rule=f"{rule.required} of {rule.n} agents must choose the same plan. The vote tolerates "
         f"{text.counted(rule.f, 'faulty agent')}.",
         ballots=f"{len(certificate.ballots)} signed votes, including any for other plans",

@@ -50,8 +50,6 @@ class ObservationRow(Value):
 
 
 class FactRow(Value):
-    """A named value."""
-
     name: str
     text: str
 

@@ -1,5 +1,7 @@
 """The stages of a recorded response in order: the claims, duration and agent of each."""
 
+from collections.abc import Callable
+
 from ...agents.event_text import stage_words
 from ...domain.base import Value
 from ...domain.event import AgentRun, Event, EventKind
@@ -71,8 +73,6 @@ class StepRow(Value):
 
 
 class ReasoningView(Value):
-    """The Reasoning tab."""
-
     steps: tuple[StepRow, ...] = ()
 
 
@@ -113,8 +113,8 @@ def _step(recording: Recording, record: IncidentRecord, stage: Stage) -> StepRow
     return step.model_copy(
         update={
             "at": text.clock_time(started.occurred_at) if started else "",
-            "took": _seconds(finished, "clock_seconds"),
-            "computed": _milliseconds(finished, "wall_ms"),
+            "took": _time(finished, "clock_seconds", text.duration),
+            "computed": _time(finished, "wall_ms", text.milliseconds),
             "conclusion": _conclusion(record, stage),
             "read": _read(run),
             "confidence": text.share(run.confidence) if run and run.confidence is not None else "",
@@ -127,14 +127,9 @@ def _step(recording: Recording, record: IncidentRecord, stage: Stage) -> StepRow
     )
 
 
-def _seconds(event: Event | None, field: str) -> str:
+def _time(event: Event | None, field: str, as_text: Callable[[float], str]) -> str:
     value = event.payload.get(field) if event else None
-    return text.duration(value) if isinstance(value, int | float) else ""
-
-
-def _milliseconds(event: Event | None, field: str) -> str:
-    value = event.payload.get(field) if event else None
-    return text.milliseconds(value) if isinstance(value, int | float) else ""
+    return as_text(value) if isinstance(value, int | float) else ""
 
 
 def _conclusion(record: IncidentRecord, stage: Stage) -> str:

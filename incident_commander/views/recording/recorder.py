@@ -237,8 +237,8 @@ class _Method(Value):
 
 
 @lru_cache(maxsize=1)
-def _methods(path: Path = PRODUCERS_FILE) -> dict[Actor, _Method]:
-    return TypeAdapter(dict[Actor, _Method]).validate_python(read_toml(path))
+def _methods() -> dict[Actor, _Method]:
+    return TypeAdapter(dict[Actor, _Method]).validate_python(read_toml(PRODUCERS_FILE))
 
 
 def _producers_of(record: IncidentRecord) -> tuple[Producer, ...]:

@@ -84,7 +84,8 @@ def services_view(recording: Recording) -> ServicesView:
     if record is None:
         return ServicesView()
     ai_answers = record.ai_answers
-    answers = (*_opinions(ai_answers), *insight_rows(ai_answers), *_draft(ai_answers))
+    draft = _said(ai_answers, "draft", "Summary of how it ended", ai_answers.draft.text) if ai_answers.draft else ()
+    answers = (*_opinions(ai_answers), *insight_rows(ai_answers), *draft)
     return ServicesView(
         answers=tuple(_as_recorded(row) for row in answers),
         investigated_by=_investigated_by(record.ai_usage),
@@ -133,11 +134,6 @@ def _opinions(ai_answers: AiAnswers) -> Iterator[InsightRow]:
     if ai_answers.pattern is not None:
         kind = ai_answers.pattern.category or "No known pattern"
         yield from _said(ai_answers, "match", "Kind of problem", f"{kind}: {ai_answers.pattern.reasoning}")
-
-
-def _draft(ai_answers: AiAnswers) -> Iterator[InsightRow]:
-    if ai_answers.draft is not None:
-        yield from _said(ai_answers, "draft", "Summary of how it ended", ai_answers.draft.text)
 
 
 def _said(ai_answers: AiAnswers, task: ReasoningTask, label: str, said: str) -> Iterator[InsightRow]:

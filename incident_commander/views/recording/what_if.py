@@ -92,7 +92,8 @@ def as_recorded(recording: Recording) -> AsRecorded:
     rounds = round_views(record, rule_of(record), recording.run.faults)
     if not rounds:
         return AsRecorded(missing="This incident ended before a vote.")
-    return AsRecorded(decision=_recorded_decision(recording), rounds=rounds)
+    decision = text.plan_text(record.chosen) if record.chosen else "No decision; a person is notified"
+    return AsRecorded(decision=decision if record.tally else "", rounds=rounds)
 
 
 def what_if_view(recording: Recording, question: Question, replay: Replay) -> WhatIfView:
@@ -157,13 +158,6 @@ def threshold_text(rule: QuorumRule) -> str:
             "two plans can both get enough votes."
         )
     return f"{at}, the vote tolerates {text.counted(rule.f, 'faulty agent')}."
-
-
-def _recorded_decision(recording: Recording) -> str:
-    record = recording.record
-    if record is None or record.tally is None:
-        return ""
-    return text.plan_text(record.chosen) if record.chosen else "No decision; a person is notified"
 
 
 def _facts(as_it_was: Replayed, found: Replayed) -> tuple[FactRow, ...]:

@@ -18,6 +18,7 @@ from ...components.operator import (
     reason,
     submit,
 )
+from ...components.panels import event_button, muted
 from ..commands import DURATIONS
 from ..list_hooks import hook
 from .commands import MOST_INCIDENTS
@@ -50,10 +51,9 @@ def silence_incidents(ids: str, names: rx.Component) -> rx.Component:
         names,
         choice("For", "lasts", zip(DURATIONS, DURATIONS, strict=True)),
         reason(),
-        rx.el.p(
+        muted(
             "While an incident is silenced, no notifications are sent and the agents do not act on it. You are "
-            "notified again if it becomes more severe or spreads to another service.",
-            class_name="muted",
+            "notified again if it becomes more severe or spreads to another service."
         ),
     )
 
@@ -61,7 +61,7 @@ def silence_incidents(ids: str, names: rx.Component) -> rx.Component:
 def _bar() -> rx.Component:
     acknowledge = BulkState.run({"do": "acknowledge", "incidents": _SELECTED.ids})  # type: ignore[misc]
     buttons = rx.fragment(
-        rx.el.button(icon("check"), "Acknowledge", type="button", class_name="secondary", on_click=acknowledge),
+        event_button(icon("check"), "Acknowledge", on_click=acknowledge),
         opener(rx.fragment(icon("bell-off"), "Silence"), "bulk-silence"),
         opener(rx.fragment(icon("circle-x"), "Close"), "bulk-close"),
     )

@@ -74,7 +74,6 @@ class Status(Value):
 
 
 async def read_status(unit: Unit, file: StatusFile, now: datetime) -> Status:
-    """Return the status at a moment."""
     start = datetime.combine(now.date() - timedelta(DAYS - 1), time(), UTC)
     recent = {each.id: each for each in await unit.incidents.real_between(Window(start=start, end=now))}
     published = _published(await unit.ledger.of_kinds(("report.edited",)))
