@@ -19,7 +19,6 @@ from reflex_base.constants import LogLevel, SocketEvent
 from reflex_base.constants.state import FIELD_MARKER
 from reflex_base.registry import RegistrationContext
 from reflex_base.utils.form import transform_form_data
-from reflex_base.utils.types import ArgsSpec as ArgsSpec
 from starlette.requests import HTTPConnection
 from starlette.routing import BaseRoute
 
