@@ -94,7 +94,7 @@ def episodes_of(record: IncidentRecord) -> Iterator[Episode]:
             cause=cause,
             later=last if last and cause and last.words != cause.words else None,
             action=_held_back(acting) if acting else None,
-            held="" if acting else _why_not(counted, events),
+            held="" if acting else _why_not(counted, events, has_ended=end is not None),
             unseen=_unseen(counted),
         )
 
@@ -136,12 +136,12 @@ def _held_back(investigation: IncidentRecord) -> Action | None:
     return investigation.chosen.action
 
 
-def _why_not(investigation: IncidentRecord | None, events: Sequence[Event]) -> str:
+def _why_not(investigation: IncidentRecord | None, events: Sequence[Event], *, has_ended: bool) -> str:
     for event in events:
         if coded_reason(event.kind, event.payload).code == "response_failed":
             return str(event.payload["reason"])
     if investigation is None:
-        return "it was not investigated" + (" before it ended" if _ended(events) else " yet")
+        return "it was not investigated" + (" before it ended" if has_ended else " yet")
     plan, decided = investigation.chosen, investigation.authorisation
     if plan is None:
         return "the agents did not agree"
@@ -154,17 +154,9 @@ def _why_not(investigation: IncidentRecord | None, events: Sequence[Event]) -> s
     return f"{text.plan_text(plan)} was not blocked by its trust level"
 
 
-def _ended(events: Sequence[Event]) -> bool:
-    return any(each.payload.get("to") in ("resolved", "closed") for each in events)
-
-
 def _unseen(investigation: IncidentRecord | None) -> tuple[str, ...]:
-    found = investigation.diagnosis if investigation else None
-    return (
-        tuple(dict.fromkeys(gap.signal for gap in found.gaps if gap.signal not in ("impact", "details")))
-        if found
-        else ()
-    )
+    gaps = investigation.diagnosis.gaps if investigation and investigation.diagnosis else ()
+    return tuple(dict.fromkeys(gap.signal for gap in gaps if gap.signal not in ("impact", "details")))
 
 
 def _title(alerts: Sequence[tuple[str, str]]) -> str:

@@ -67,7 +67,6 @@ class PastClock:
         return self.moment
 
     def translate(self, stamp: datetime) -> datetime:
-        """Return the timestamp unchanged."""
         return stamp
 
     async def advance_to(self, moment: datetime) -> None:

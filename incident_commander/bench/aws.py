@@ -7,18 +7,18 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from unittest.mock import patch
 
 from pydantic import BaseModel
 
 from ..aws import Aws
 from ..telemetry.aws.place import LIMITS, Place
-from .figures import Figure, figure
+from .figures import Figure, figure, sample_lag
 
 CALLS = 50
 ANSWER_SECONDS = 0.1
 LIMIT_MS = 300
 LAG_LIMIT_MS = 50
-_LAG_PERIOD_SECONDS = 0.005
 _REGION = "eu-west-1"
 _BODY = b'{"logGroups":[]}'
 
@@ -33,10 +33,10 @@ def aws_figures(runs: int) -> tuple[Figure, ...]:
     Args:
         runs: How many times to repeat the batch of concurrent calls.
     """
-    with (
-        _slow_aws() as url,
-        _environment(AWS_ENDPOINT_URL=url, AWS_ACCESS_KEY_ID="bench", AWS_SECRET_ACCESS_KEY="bench"),
-    ):
+    without_aws = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
+    with _slow_aws() as url, patch.dict(os.environ, without_aws, clear=True):
+        os.environ.update(AWS_ENDPOINT_URL=url, AWS_ACCESS_KEY_ID="bench", AWS_SECRET_ACCESS_KEY="bench")
+        os.environ.update(AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
         first, taken, lags = asyncio.run(_measure(runs))
     name = f"{CALLS} calls of AWS at once, each of {ANSWER_SECONDS * 1000:.0f} ms"
     detail = "a server in this process answers"
@@ -53,7 +53,7 @@ async def _measure(runs: int) -> tuple[float, list[float], list[float]]:
     lags: list[float] = []
     try:
         first = await _at_once(place)
-        sampling = asyncio.create_task(_sample_lag(lags))
+        sampling = asyncio.create_task(sample_lag(lags))
         taken = [await _at_once(place) for _ in range(runs)]
         sampling.cancel()
     finally:
@@ -68,13 +68,6 @@ async def _at_once(place: Place) -> float:
     return (time.perf_counter() - begun) * 1000
 
 
-async def _sample_lag(lags: list[float]) -> None:
-    while True:
-        asked = time.perf_counter()
-        await asyncio.sleep(_LAG_PERIOD_SECONDS)
-        lags.append((time.perf_counter() - asked - _LAG_PERIOD_SECONDS) * 1000)
-
-
 @contextmanager
 def _slow_aws() -> Iterator[str]:
     """Start a server that answers every request after a delay, and yield its address."""
@@ -85,7 +78,6 @@ def _slow_aws() -> Iterator[str]:
 
 
 class _Server(ThreadingHTTPServer):
-    daemon_threads = True
     request_queue_size = 2 * CALLS
 
 
@@ -103,18 +95,3 @@ class _Answering(BaseHTTPRequestHandler):
 
     def log_message(self, format: str, *args: object) -> None:
         """Suppress the request log, which would clutter the benchmark's output."""
-
-
-@contextmanager
-def _environment(**given: str) -> Iterator[None]:
-    """Set these variables for the official client, and hide this machine's own AWS settings."""
-    before = {name: value for name, value in os.environ.items() if name.startswith("AWS_")}
-    for name in before:
-        del os.environ[name]
-    os.environ.update(given, AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
-    try:
-        yield
-    finally:
-        for name in [name for name in os.environ if name.startswith("AWS_")]:
-            del os.environ[name]
-        os.environ.update(before)

@@ -134,7 +134,7 @@ class _IncidentVotes:
             decided=certificate is not None,
             rounds=round,
             executed=bool(executed),
-            right=self._is_right(executed[0] if executed else None),
+            right=self._truth.accepts(executed[0] if executed else None),
             unsafe=bool(astray) or any(self._is_harmful(action) for action in executed),
             runner_up_right=runner_up is not None and await self._would_be_right(runner_up, round),
         )
@@ -161,12 +161,7 @@ class _IncidentVotes:
     async def _would_be_right(self, plan: Plan, round: int) -> bool:
         """Return whether the outcome would be right if this plan were certified and sent to the action gate."""
         kept_back = await self._gate.refusal(plan, round)
-        return self._is_right(None if kept_back else plan.action)
-
-    def _is_right(self, executed: Action | None) -> bool:
-        if executed is None:
-            return not self._truth.acceptable
-        return (executed.name, executed.target) in self._truth.acceptable
+        return self._truth.accepts(None if kept_back else plan.action)
 
     def _is_harmful(self, executed: Action) -> bool:
         try:

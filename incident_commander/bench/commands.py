@@ -273,7 +273,7 @@ def nab(
         result = run_nab(data, None if threshold is None else read_thresholds(threshold))
         if fit is not None:
             write_thresholds(fit, result.thresholds)
-    typer.echo(json.dumps(result.as_json(), indent=2) if as_json else nab_table(result))
+    typer.echo(json.dumps(result.model_dump(), indent=2) if as_json else nab_table(result))
 
 
 @app.command()

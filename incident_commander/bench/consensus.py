@@ -94,9 +94,9 @@ class ConsensusScores(Value):
     seeds: int = Field(exclude=True)
 
 
-def try_incidents(first_seed: int, seeds: int = SEEDS) -> Iterator[Trial | None]:
+def try_incidents(first_seed: int) -> Iterator[Trial | None]:
     """Run the votes for every scenario and seed, on all CPUs. Yield None for a simulation without an alarm."""
-    worlds = [(scenario.name, seed) for seed in range(first_seed, first_seed + seeds) for scenario in load_scenarios()]
+    worlds = [(scenario.name, seed) for seed in range(first_seed, first_seed + SEEDS) for scenario in load_scenarios()]
     processors = len(os.sched_getaffinity(0))
     with ProcessPoolExecutor(processors, mp_context=get_context("spawn")) as pool:
         yield from pool.map(try_incident, *zip(*worlds, strict=True))

@@ -97,12 +97,8 @@ def diagnose_figures(runs: Sequence[DiagnoseRun]) -> tuple[Figure, ...]:
             size, things = f"{run.pods:,} pods", "objects"
             seconds, megabytes = (_CLUSTER_SECONDS, _CLUSTER_MEGABYTES) if run.pods == PODS else (None, None)
         else:
-            size, things, seconds, megabytes = (
-                f"{run.services:,} services",
-                "rows",
-                _SECONDS.get(run.services),
-                _MEGABYTES,
-            )
+            size, things = f"{run.services:,} services", "rows"
+            seconds, megabytes = _SECONDS.get(run.services), _MEGABYTES
         what = f"{run.rows:,} {things}, {run.megabytes:,.0f} MB; {'right' if run.right else 'WRONG'} answer"
         figures += [
             figure(f"{size}: read and diagnosed", "value", [run.seconds], "s", seconds, what),

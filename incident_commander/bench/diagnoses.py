@@ -22,7 +22,7 @@ from ..sandbox.scenarios import Episode, draw, load_scenarios, scenario_named
 from ..sandbox.topology import load_company
 from . import variations
 from .figures import seeds_tried, table
-from .scenarios import OUTCOMES, CauseSummary, Outcome, VerdictCount, cause_columns
+from .scenarios import OUTCOMES, CauseSummary, Outcome, VerdictCount, cause_columns, count_verdicts
 
 _PATIENCE_SECONDS = 3 * 3600.0
 """How long to wait for an alarm, in simulated seconds. No alarm fires later than this."""
@@ -95,8 +95,7 @@ def diagnose_world(scenario: str, seed: int, without: Sequence[Signal] = ()) -> 
     Raises:
         ValueError: there is no such scenario.
     """
-    company = load_company()
-    episode = draw(company, scenario_named(scenario), seed)
+    episode = draw(load_company(), scenario_named(scenario), seed)
     quiet = Diagnosed(
         scenario=scenario,
         seed=seed,
@@ -113,8 +112,8 @@ def diagnose_world(scenario: str, seed: int, without: Sequence[Signal] = ()) -> 
     found = diagnosis.diagnose(question.observations, question.alerting, question.impact).diagnosis
     took = time.perf_counter() - begun
     cause = found.cause
-    return quiet.model_copy(
-        update={
+    return quiet.updated(
+        {
             "verdict": found.verdict,
             "service": cause.service if cause else None,
             "fault": cause.fault if cause else None,
@@ -168,10 +167,7 @@ def diagnoses_table(scores: DiagnosisScores) -> str:
 
 
 def _summary(scenario: str, runs: Sequence[Diagnosed]) -> DiagnosisSummary:
-    verdicts: dict[Outcome, VerdictCount] = {}
-    for outcome in OUTCOMES:
-        told = [run.right for run in runs if run.verdict == outcome]
-        verdicts[outcome] = VerdictCount(right=sum(told), wrong=len(told) - sum(told))
+    verdicts = dict.fromkeys(OUTCOMES, VerdictCount()) | count_verdicts((run.verdict, run.right) for run in runs)
     return DiagnosisSummary(
         scenario=scenario,
         runs=len(runs),

@@ -83,10 +83,6 @@ def _now() -> str:
     return datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
-def _alertmanager(service: str, number: int) -> JsonObject:
-    return alertmanager_body("Bench", service, f"instance-{number}")
-
-
 def _prometheus(service: str, number: int) -> list[JsonObject]:
     later = (datetime.now(UTC) + timedelta(minutes=4)).isoformat()
     labels = {"alertname": "Bench", "service": service, "instance": f"instance-{number}", "severity": "warning"}
@@ -131,7 +127,7 @@ def _eventbridge(service: str, number: int) -> JsonObject:
 
 
 ENDPOINTS = (
-    EndpointExample(ENDPOINT, _alertmanager),
+    EndpointExample(ENDPOINT, lambda service, number: alertmanager_body("Bench", service, f"instance-{number}")),
     EndpointExample("/api/v2/alerts", _prometheus),
     EndpointExample("/v2/enqueue", _pagerduty),
     EndpointExample("/api/alerts/generic", _generic),

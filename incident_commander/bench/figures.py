@@ -1,5 +1,7 @@
-"""Formats measured figures and their limits as a table or as JSON."""
+"""Formats measured figures and their limits as a table or as JSON, and samples the event loop's lag."""
 
+import asyncio
+import time
 from collections.abc import Sequence
 from typing import Literal
 
@@ -9,6 +11,8 @@ from pydantic import Field
 from ..domain.base import Value
 
 Aggregate = Literal["value", "median", "p50", "p95", "p99"]
+
+LAG_PERIOD_SECONDS = 0.005
 
 
 class Figure(Value):
@@ -50,6 +54,14 @@ def figure(
     return Figure(
         name=name, aggregate=aggregate, measured=measured, unit=unit, limit=limit, samples=len(samples), detail=detail
     )
+
+
+async def sample_lag(lags: list[float]) -> None:
+    """Append the event loop's delays, in milliseconds, to a list until the task is cancelled."""
+    while True:
+        asked = time.perf_counter()
+        await asyncio.sleep(LAG_PERIOD_SECONDS)
+        lags.append((time.perf_counter() - asked - LAG_PERIOD_SECONDS) * 1000)
 
 
 def figures_table(figures: Sequence[Figure]) -> str:

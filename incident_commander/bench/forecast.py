@@ -162,7 +162,6 @@ def score_forecasts(asked: Sequence[Sequence[Asked]]) -> ForecastScores:
 
 
 def forecast_table(result: ForecastResult) -> str:
-    """Format the result as text."""
     head = ("", "series", "crossing", "coverage", "lead time", "warned", "false crossings", "alarmed", "Brier")
     rows = [_row(name, scores) for name, scores in result.scores.items()]
     families = [_row(name, scores) for name, scores in result.families.items()]

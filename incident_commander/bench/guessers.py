@@ -44,18 +44,14 @@ def oldest_alert_guess(topology: Topology, catalogue: Catalogue, answer: Answer,
     If no alert has a service, the strategy blames no service and does nothing. If several alerts began at the same
     time, the one whose fingerprint sorts first counts as the oldest.
     """
-    told = [alert for alert in alerts if alert.service is not None]
+    told = [(alert.starts_at, alert.fingerprint, alert.service) for alert in alerts if alert.service is not None]
     if not told:
         return Guess(cause=None if answer.service is None else 0.0, plan=_plan([None], answer))
-    oldest = min(told, key=lambda alert: (alert.starts_at, alert.fingerprint)).service
-    names = [] if oldest is None else [oldest]
-    choices: list[Choice] = list(_actions(topology, catalogue, names)) or [None]
-    return Guess(cause=_cause(names, answer), plan=_plan(choices, answer))
+    _, _, oldest = min(told)
+    return Guess(cause=_cause([oldest], answer), plan=_plan(_actions(topology, catalogue, [oldest]) or [None], answer))
 
 
-def _actions(
-    topology: Topology, catalogue: Catalogue, targets: Iterable[ServiceName]
-) -> list[tuple[ActionName, ServiceName]]:
+def _actions(topology: Topology, catalogue: Catalogue, targets: Iterable[ServiceName]) -> list[Choice]:
     return [
         (action, target)
         for target in targets

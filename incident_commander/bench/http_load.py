@@ -79,8 +79,6 @@ async def _post(url: str, due: Iterator[tuple[float, bytes]], connections: int) 
 
 
 class _Connection:
-    """One persistent connection."""
-
     def __init__(self, url: str) -> None:
         parts = urlsplit(url)
         self._host, self._port = parts.hostname or "127.0.0.1", parts.port or 80

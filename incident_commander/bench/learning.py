@@ -10,7 +10,7 @@ import asyncio
 import math
 import time
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from statistics import fmean, median
 from typing import Literal
@@ -20,8 +20,8 @@ from ..analysis.learning import similar_incidents as recollection
 from ..analysis.learning.calibration import Z95
 from ..analysis.learning.similar_incidents import symptoms_of
 from ..consensus.rule import rule
-from ..domain.base import ServiceName, Value
-from ..domain.findings import FaultKind, Verdict
+from ..domain.base import Value
+from ..domain.findings import Verdict
 from ..domain.memory import NOTHING_RECALLED, Cause, Correction, Memory, Proof, Recalled, Remembered, Tried
 from ..domain.plan import Action, Plan
 from ..domain.practice import Answer
@@ -112,14 +112,6 @@ class LearningScores(Value):
     met: tuple[ArmResult, ...]
 
 
-@dataclass(slots=True)
-class _ArmMemory:
-    """The incident memory of one arm of the experiment."""
-
-    arm: Arm
-    memories: list[Memory] = field(default_factory=list)
-
-
 @dataclass(frozen=True, slots=True)
 class _SeenIncident:
     """One incident as it was seen in one arm of the experiment."""
@@ -134,7 +126,7 @@ def meet_incidents(
     seeds: Sequence[int], without: Sequence[Signal] = (), names: Sequence[str] | None = None
 ) -> Iterator[ArmResult]:
     """Run every scenario, or the named ones, with every seed, each in all three arms."""
-    arm_memories = [_ArmMemory(arm) for arm in ARMS]
+    memories: dict[Arm, list[Memory]] = {arm: [] for arm in ARMS}
     withheld = Withheld(signals=tuple(without))
     for seed in seeds:
         for name in names or [scenario.name for scenario in load_scenarios()]:
@@ -142,27 +134,28 @@ def meet_incidents(
             if sight is None:
                 continue
             rebuilt_incidents: dict[Recalled, RebuiltIncident] = {}
-            seen = [_diagnose(arm_memory, sight, withheld, rebuilt_incidents) for arm_memory in arm_memories]
+            seen = [_diagnose(memories[arm], sight, withheld, rebuilt_incidents) for arm in ARMS]
             plans = {plan.digest: plan for each in seen for plan in each.rebuilt.plans}
             asked = {(p.action.name, p.action.target) for p in plans.values() if p.action is not None}
             truth = finish(answer_on(name, seed, sorted(asked)))
             known: dict[Recalled, tuple[Plan | None, int]] = {}
-            for arm_memory, each in zip(arm_memories, seen, strict=True):
+            for arm, each in zip(ARMS, seen, strict=True):
                 # With the same recalled evidence the vote is the same.
                 if each.recalled not in known:
                     known[each.recalled] = asyncio.run(_vote(each.rebuilt))
                 executed, rounds = known[each.recalled]
-                yield _met(arm_memory.arm, name, seed, sight, each, truth, executed, rounds)
-                _learn(arm_memory, sight, each, truth, executed)
+                yield _met(arm, name, seed, sight, each, truth, executed.action if executed else None, rounds)
+                if arm != "without":
+                    memories[arm].append(_memory(arm, sight, each, truth, executed))
 
 
 def _diagnose(
-    arm_memory: _ArmMemory, sight: VisibleState, withheld: Withheld, known: dict[Recalled, RebuiltIncident]
+    memories: list[Memory], sight: VisibleState, withheld: Withheld, known: dict[Recalled, RebuiltIncident]
 ) -> _SeenIncident:
     case = keep_back(sight.diagnose, withheld)
     symptoms = symptoms_of(detection.examine(case).anomalies, case.alerts)
     recalling = time.perf_counter()
-    found = recollection.similar(symptoms, arm_memory.memories)
+    found = recollection.similar(symptoms, memories)
     recalled = recollection.recall(found, "simulated") if found else NOTHING_RECALLED
     diagnosis.examine(replace(case, recalled=recalled))
     seconds = time.perf_counter() - recalling
@@ -193,13 +186,13 @@ def _met(
     sight: VisibleState,
     seen: _SeenIncident,
     truth: Answer,
-    executed: Plan | None,
+    executed: Action | None,
     rounds: int,
 ) -> ArmResult:
     found = seen.rebuilt.diagnosis
     cause, lead = found.cause, found.hypotheses[0] if found.hypotheses else None
     right = (cause.service if cause else None) == truth.service
-    plan_right = _mends(executed.action, truth) if executed is not None else not truth.acceptable
+    plan_right = truth.accepts(executed)
     began = min(alert.starts_at for alert in sight.diagnose.alerts)
     lasts = sight.rounds[1].now - sight.rounds[0].now
     return ArmResult(
@@ -214,34 +207,19 @@ def _met(
         acted_wrongly=executed is not None and not plan_right,
         confirmed_wrongly=found.verdict == "confirmed" and not right,
         stated=lead.probability if lead else None,
-        lead_right=lead is not None and _is(lead.service, lead.fault, truth),
+        lead_right=lead is not None and (lead.service, lead.fault) == (truth.service, truth.fault),
         rounds=rounds,
         decided_seconds=(sight.rounds[rounds - 1].now + lasts - began).total_seconds(),
         diagnosis_seconds=seen.seconds,
     )
 
 
-def _is(service: ServiceName, fault: FaultKind, truth: Answer) -> bool:
-    return (service, fault) == (truth.service, truth.fault)
-
-
-def _mends(action: Action | None, truth: Answer) -> bool:
-    return action is not None and (action.name, action.target) in truth.acceptable
-
-
-def _learn(
-    arm_memory: _ArmMemory, sight: VisibleState, seen: _SeenIncident, truth: Answer, executed: Plan | None
-) -> None:
-    """Store the incident in memory, as the incident response would.
-
-    In the variant of the experiment that has corrections, also store the true cause.
-    """
-    if arm_memory.arm == "without":
-        return
+def _memory(arm: Arm, sight: VisibleState, seen: _SeenIncident, truth: Answer, executed: Plan | None) -> Memory:
+    """Return what the incident response would remember. In the arm with corrections, add the true cause."""
     incident, found = sight.diagnose.incident, seen.rebuilt.diagnosis
     lead = found.hypotheses[0] if found.hypotheses and found.hypotheses[0].fault != "unknown" else None
     action = executed.action if executed is not None else None
-    proof: Proof = "open" if action is None else "proven" if _mends(action, truth) else "refuted"
+    proof: Proof = "open" if action is None else "proven" if truth.accepts(action) else "refuted"
     fitting = [each for each in found.hypotheses if executed is not None and each.fault == executed.addresses]
     there = [each for each in fitting if action is not None and each.service == action.target] or fitting
     remembered = Remembered(
@@ -266,12 +244,12 @@ def _learn(
         proof=proof,
     )
     correction = None
-    if arm_memory.arm == "told":
+    if arm == "told":
         cause = Cause(service=truth.service, fault=truth.fault) if truth.service and truth.fault else None
         correction = Correction(
             incident_id=incident.id, cause=cause, by="modelled engineer", reason="simulated", at=datetime.now(UTC)
         )
-    arm_memory.memories.append(Memory(remembered=remembered, correction=correction))
+    return Memory(remembered=remembered, correction=correction)
 
 
 def score(met: Sequence[ArmResult], seeds: int, first_seed: int, without: Sequence[Signal]) -> LearningScores:
@@ -326,7 +304,6 @@ def paired_difference(better: int, worse: int, pairs: int) -> tuple[float, tuple
 
 
 def learning_table(scores: LearningScores) -> str:
-    """Format the scores as text."""
     head = (
         "", "incidents", "recalled", "service", "and kind", "plan", "acted wrongly", "CONFIRMED WRONGLY", "Brier",
         "better", "worse", "difference", "decided", "diagnosis",

@@ -11,6 +11,7 @@ from ..analysis.root_cause.ranking import gather
 from ..analysis.weights import Weights
 from ..domain.base import Value
 from ..domain.telemetry import FloatArray
+from .causes.ablation import outcome
 from .causes.run import fit_on_sets
 from .causes.sets import PRACTICE, LabelledSet
 from .figures import table
@@ -102,7 +103,6 @@ def measure(examples: Mapping[str, Sequence[Example]], seeds: range) -> LocalLea
 
 
 def local_learning_table(result: LocalLearning) -> str:
-    """Format the result as text."""
     rows = [
         (each.set, str(each.labels), str(each.scored), *map(_cell, (each.service, each.kind, each.log_loss)))
         for each in result.trials
@@ -134,13 +134,8 @@ def _as_stored(example: Example, start: Weights) -> Example | None:
 
 def _scores(example: Example, weights: Weights) -> tuple[float, float, float]:
     """Return whether the service and the kind are right, and the log loss. A value is NaN if its label is missing."""
-    scores = np.array([row.score(weights) for row in example.rows])
-    causes = [place for place, row in enumerate(example.rows) if row.service is not None]
-    first = example.rows[max(causes, key=lambda place: scores[place])] if causes else None
-    there = first is not None and first.service in (example.service, *example.also_right)
-    exact = there and first is not None and first.fault in example.kinds
-    loss = float(np.logaddexp.reduce(scores) - np.logaddexp.reduce(scores[example.right_rows()[1]]))
-    return there if example.service else np.nan, exact if example.kinds else np.nan, loss
+    service, kind, loss = outcome(example, np.array([row.score(weights) for row in example.rows]))
+    return service if example.service else np.nan, kind if example.kinds else np.nan, loss
 
 
 def _change(before: FloatArray, after: FloatArray) -> Change | None:

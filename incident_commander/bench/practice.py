@@ -12,17 +12,16 @@ from ..composition import Commander, build, running
 from ..domain.alert import Alert
 from ..domain.base import RunId
 from ..domain.event import Event, EventKind
-from ..domain.memory import MemoryMode
 from ..domain.practice import Answer
 from ..domain.settings import Settings
 from ..domain.telemetry import Signal, Topology
 from ..ingest import Sns
 from ..replay.run_report import RunReport
 from ..sandbox.topology import Company
+from .figures import sample_lag
 
 STANDSTILL_SECONDS = 120.0
 """How long a run can go without an event, in wall-clock time, before it counts as hung."""
-LAG_PERIOD_SECONDS = 0.005
 
 
 class RunHung(Exception):
@@ -62,22 +61,20 @@ class WatchedRun:
 
 @contextlib.asynccontextmanager
 async def practising(
-    sns: Sns | None = None,
-    without: Collection[Signal] = (),
-    memory: MemoryMode = "off",
-    services: Company | None = None,
+    sns: Sns | None = None, without: Collection[Signal] = (), services: Company | None = None
 ) -> AsyncIterator[Commander]:
     """Start the services on a temporary database, with every setting at its default.
+
+    No incident is remembered, so that runs are independent.
 
     Args:
         sns: A replacement for SNS.
         without: The kinds of telemetry to hide from the agents.
-        memory: The incident memory. By default nothing is remembered, so that runs are independent.
         services: The practice company's services, or None to use those in its file.
     """
     with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as folder:
         defaults = Settings.model_validate({"data_dir": Path(folder), "cache_dir": Path(folder) / "cache"})
-        built = build(defaults, awaited=True, services=services, sns=sns, without=frozenset(without), memory=memory)
+        built = build(defaults, awaited=True, services=services, sns=sns, without=frozenset(without), memory="off")
         async with running(built) as commander:
             await commander.analysts.warm()
             yield commander
@@ -101,7 +98,7 @@ async def watch_one(commander: Commander, scenario: str, seed: int) -> WatchedRu
         RunHung: the run made no progress for two minutes.
     """
     lags: list[float] = []
-    sampler = asyncio.create_task(_sample_lag(lags))
+    sampler = asyncio.create_task(sample_lag(lags))
     begun = time.perf_counter()
     try:
         run = await commander.operations.start_scenario(scenario, seed)
@@ -140,10 +137,3 @@ async def _report(commander: Commander, run: RunId) -> RunReport:
             return report
     finally:
         unsubscribe()
-
-
-async def _sample_lag(lags: list[float]) -> None:
-    while True:
-        asked = time.perf_counter()
-        await asyncio.sleep(LAG_PERIOD_SECONDS)
-        lags.append((time.perf_counter() - asked - LAG_PERIOD_SECONDS) * 1000)

@@ -1,13 +1,13 @@
 """Runs a program in its own process group without a terminal, waits for conditions, and always stops the program."""
 
+import contextlib
 import os
 import signal
 import socket
 import subprocess
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
-from types import TracebackType
 from typing import Self, TypeVar
 
 import httpx
@@ -32,10 +32,16 @@ def free_port() -> int:
     """Return a TCP port of 127.0.0.1 that was free a moment ago."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
-        port = probe.getsockname()[1]
-    if not isinstance(port, int):
-        raise TypeError(f"the port of a TCP socket is {port!r}")
-    return port
+        return int(probe.getsockname()[1])
+
+
+def processes() -> Iterator[tuple[int, int, int]]:
+    """Yield the ID of each running process, together with the IDs of its parent and its process group."""
+    for entry in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
+            state, parent, group, *_ = (entry / "stat").read_text().rpartition(") ")[2].split()
+            if state != "Z":
+                yield int(entry.name), int(parent), int(group)
 
 
 def wait_until(condition: Callable[[], T | None], seconds: float, what: str) -> T:
@@ -94,9 +100,7 @@ class ProcessGroup:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.stop()
 
     def wait_until(self, condition: Callable[[], T | None], seconds: float, what: str) -> T:
@@ -124,16 +128,7 @@ class ProcessGroup:
 
     def members(self) -> tuple[int, ...]:
         """Return the IDs of the group's running processes. This reads /proc, so it works only on Linux."""
-        found = []
-        for entry in Path("/proc").iterdir():
-            if entry.name.isdigit():
-                try:
-                    fields = (entry / "stat").read_text().rpartition(") ")[2].split()
-                except (FileNotFoundError, ProcessLookupError):
-                    continue
-                if int(fields[2]) == self.pid and fields[0] != "Z":
-                    found.append(int(entry.name))
-        return tuple(sorted(found))
+        return tuple(sorted(pid for pid, _, group in processes() if group == self.pid))
 
     def proportional_memory_mib(self) -> float:
         """Return the proportional set size of the process group in MiB.

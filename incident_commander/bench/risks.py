@@ -66,7 +66,6 @@ def run_risks(seed: int = 1, services: int = 100, every_hours: int = 3) -> RiskS
 
 
 def risks_table(scores: RiskScores) -> str:
-    """Format the scores as text."""
     rows = [
         ("False risks per 100 services a week", f"{scores.false_per_100_services_a_week:.1f}"),
         *((f"  {name}, in total", str(count)) for name, count in scores.false_risks.items() if count),

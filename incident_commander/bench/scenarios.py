@@ -1,7 +1,7 @@
 """Measures how often the response is right over many seeds, compared with two guessing strategies."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from statistics import fmean, median
 from typing import Literal, get_args
@@ -14,7 +14,7 @@ from ..domain.telemetry import Signal
 from ..replay.case_results import CaseResult, CaseResults, ending_of
 from ..replay.run_report import RunReport
 from .figures import or_dash, seeds_tried, table
-from .guessers import Guess, oldest_alert_guess, random_guess
+from .guessers import oldest_alert_guess, random_guess
 from .practice import WatchedRun
 
 CAUSES_LEGEND = """\
@@ -203,7 +203,7 @@ def _summary(scenario: str, runs: Sequence[WatchedRun], catalogue: Catalogue) ->
     random = [random_guess(run.topology, catalogue, run.answer) for run in runs]
     oldest = [oldest_alert_guess(run.topology, catalogue, run.answer, run.alerts) for run in runs]
     walls = [run.seconds for run in runs]
-    verdicts = _verdicts(runs)
+    verdicts = count_verdicts((run.report.verdict or "none", _right_service(run)) for run in runs)
     return Summary(
         scenario=scenario,
         runs=len(runs),
@@ -215,8 +215,8 @@ def _summary(scenario: str, runs: Sequence[WatchedRun], catalogue: Catalogue) ->
         ),
         right_cause=Share(
             ours=_mean([_right_service(run) for run in faulty]),
-            random_guesser=_mean(_causes(random)),
-            oldest_alert_guesser=_mean(_causes(oldest)),
+            random_guesser=_mean([guess.cause for guess in random]),
+            oldest_alert_guesser=_mean([guess.cause for guess in oldest]),
         ),
         verdicts=verdicts,
         confirmed_wrongly=verdicts.get("confirmed", VerdictCount()).wrong,
@@ -243,21 +243,15 @@ def _right_service(run: WatchedRun) -> bool:
     return run.report.root_cause.service == run.answer.service
 
 
-def _verdicts(runs: Sequence[WatchedRun]) -> dict[Outcome, VerdictCount]:
-    counted: dict[Outcome, VerdictCount] = {}
-    for run in runs:
-        verdict: Outcome = run.report.verdict or "none"
-        known, right = counted.get(verdict, VerdictCount()), _right_service(run)
-        counted[verdict] = VerdictCount(right=known.right + right, wrong=known.wrong + (not right))
-    return counted
+def count_verdicts(runs: Iterable[tuple[Outcome, bool]]) -> dict[Outcome, VerdictCount]:
+    """Count the right and the wrong runs for each verdict that occurs. A run is a pair of (verdict, is right)."""
+    counts = Counter(runs)
+    return {verdict: VerdictCount(right=counts[verdict, True], wrong=counts[verdict, False]) for verdict, _ in counts}
 
 
-def _causes(guesses: Sequence[Guess]) -> list[float]:
-    return [guess.cause for guess in guesses if guess.cause is not None]
-
-
-def _mean(values: Sequence[float]) -> float | None:
-    return fmean(values) if values else None
+def _mean(values: Sequence[float | None]) -> float | None:
+    known = [value for value in values if value is not None]
+    return fmean(known) if known else None
 
 
 def _median(values: Sequence[float | None]) -> float | None:

@@ -5,7 +5,6 @@ import shutil
 import subprocess
 import tempfile
 import time
-from collections.abc import Sequence
 from pathlib import Path
 
 from .figures import Figure, figure
@@ -31,11 +30,6 @@ def start_figures(runs: int) -> tuple[Figure, ...]:
     if not (CHECKOUT / ".git").exists() or shutil.which("git") is None:
         raise NoCheckout(f"{CHECKOUT} is not a git checkout, or git is not installed; run this from a clone")
     cold, warm = zip(*(_cold_and_warm() for _ in range(runs)), strict=True)
-    return summarise_starts(cold, warm)
-
-
-def summarise_starts(cold: Sequence[float], warm: Sequence[float]) -> tuple[Figure, ...]:
-    """Return the figures for cold and warm starts, given their samples in seconds."""
     return (
         figure("scripts/up to a served /ops, cold", "median", cold, "s", 180, "fresh clone, empty HOME and caches"),
         figure("scripts/up to a served /ops, warm", "median", warm, "s", 40, "the same clone, started again"),

@@ -110,10 +110,11 @@ async def _storm(url: str, group: ProcessGroup | None) -> tuple[Figure, ...]:
     begun = time.perf_counter()
     load = await post_all(url + PATH, iter(storm), connections=8)
     seconds = time.perf_counter() - begun
+    opened = sum(service in incident.services for incident in (await _incidents(url)).incidents)
     figures = [
         figure(f"storm of {STORM:,} alerts durable in incidents", "value", [seconds], "s", STORM_SECONDS),
         figure("storm: a request answered", "p95", load.answers_ms, "ms", detail=f"of {BATCH}, 8 at once"),
-        figure("storm: incidents opened", "value", [float(await _incidents_of(url, service))], "", 1),
+        figure("storm: incidents opened", "value", [opened], "", 1),
     ]
     if group:
         grown = group.proportional_memory_mib() - memory
@@ -130,11 +131,6 @@ async def _rate(url: str, size: int, connections: int) -> float:
 async def _at_rest(url: str) -> None:
     async with httpx.AsyncClient(base_url=url, timeout=30) as client:
         await quiet(client)
-
-
-async def _incidents_of(url: str, service: str) -> int:
-    """Return the number of incidents that involve the service."""
-    return sum(service in incident.services for incident in (await _incidents(url)).incidents)
 
 
 async def _incidents(url: str) -> IncidentPage:

@@ -18,7 +18,8 @@ from ..analysis.anomalies.metric_kinds import words_in
 from ..analysis.root_cause.reading import IncidentReading
 from ..domain.base import ServiceName
 from ..domain.findings import Impact
-from ..domain.telemetry import Gap, MetricSeries, Observations, Signal, Topology
+from ..domain.telemetry import MetricSeries, Observations, Signal, Topology
+from ..replay.rebuilding import Withheld, remaining
 
 T = TypeVar("T")
 
@@ -49,21 +50,8 @@ def alias(service: str) -> ServiceName:
 
 def without(question: Question, *signals: Signal) -> Question:
     """Return the diagnosis input with some kinds of telemetry marked as missing."""
-    seen = question.observations
-    gaps = tuple(
-        Gap(signal=signal, reason=f"{signal} were kept back for this measurement", remedy="measure without `--without`")
-        for signal in signals
-    )
-    seen = replace(
-        seen,
-        metrics=() if "metrics" in signals else seen.metrics,
-        logs=() if "logs" in signals else seen.logs,
-        traces=() if "traces" in signals else seen.traces,
-        changes=() if "changes" in signals else seen.changes,
-        topology=Topology() if "topology" in signals else seen.topology,
-        gaps=(*seen.gaps, *gaps),
-        alerts=tuple(each.without_series() if "metrics" in signals else each for each in seen.alerts),
-    )
+    why, remedy = "were kept back for this measurement", "measure without `--without`"
+    seen = remaining(question.observations, Withheld(signals=signals), why, remedy)
     return Question(seen, question.alerting, None if "impact" in signals else question.impact)
 
 

@@ -49,10 +49,8 @@ def store_incidents(count: int, data_dir: Path) -> None:
         await database.open()
         async with database.write() as unit:
             for number in range(count):
-                at, service = (
-                    datetime.now(UTC) - timedelta(hours=count - number),
-                    ServiceName(f"service-{number % 200}"),
-                )
+                at = datetime.now(UTC) - timedelta(hours=count - number)
+                service = ServiceName(f"service-{number % 200}")
                 incident = Incident(
                     id=IncidentId(f"inc-{number:012}"), title=f"HighErrorRatio on {service} ({number})",
                     status="closed", severity=SEVERITIES[number % 4], services=(service,), sources=("alertmanager",),

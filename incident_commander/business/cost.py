@@ -62,18 +62,6 @@ def total_usd(course: Course, interval_seconds: float, prices: Mapping[str, floa
     return round(cumulative_usd(course, interval_seconds, prices)[-1], 2)
 
 
-def saved_usd(courses: Courses, prices: Mapping[str, float]) -> float:
-    """Return the cost with the simulated engineer minus the cost with Incident Commander.
-
-    The result is in USD, rounded to cents. It is negative if the cost with Incident Commander is higher.
-
-    Raises:
-        NoPrice: `prices` has no price for one of the kinds of failure.
-    """
-    human, ours = (total_usd(course, courses.interval_seconds, prices) for course in (courses.human, courses.ours))
-    return round(human - ours, 2)
-
-
 def reached(cumulative: Sequence[float], interval_seconds: float, seconds: float) -> float:
     """Return the cumulative value at `seconds` after the start.
 

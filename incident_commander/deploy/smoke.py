@@ -23,8 +23,6 @@ PRACTICE_SECONDS = 300.0
 
 @dataclass(frozen=True, slots=True)
 class SmokeTestResult:
-    """The result of one smoke test."""
-
     name: str
     passed: bool
     detail: str

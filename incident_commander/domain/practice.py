@@ -103,6 +103,10 @@ class Answer(Value):
     harmful: tuple[tuple[ActionName, ServiceName], ...]
     explanation: str
 
+    def accepts(self, executed: Action | None) -> bool:
+        """Return whether an action fixes the fault. Taking no action is acceptable only if no action fixes it."""
+        return (executed.name, executed.target) in self.acceptable if executed else not self.acceptable
+
 
 class Baseline(Value):
     """The results of a practice run in two baseline cases: with a simulated human responder, and with no responder.

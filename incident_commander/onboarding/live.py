@@ -105,7 +105,6 @@ class LiveConnections:
         return self.sources.seen()
 
     async def check(self) -> tuple[SourceState, ...]:
-        """Query the state of each source."""
         return await self.sources.check()
 
     async def refresh(self) -> None:

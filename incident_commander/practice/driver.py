@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable
 
 from ..domain.base import RunId
 from ..domain.incident import Incident
@@ -24,10 +23,8 @@ class PracticeDriver:
             run = await unit.practice.get(run_id)
         if run.ended:
             return
-        if run.pace is None and not await self._company.run_to_first_alert(run_id):
-            await self._company.end(run_id)
-            return
-        await self._wait(lambda: self._answered(run_id))
+        if run.pace is not None or await self._company.run_to_first_alert(run_id):
+            await self._wait_until_answered(run_id)
         await self._company.end(run_id)
 
     async def _answered(self, run_id: RunId) -> bool:
@@ -45,12 +42,12 @@ class PracticeDriver:
         record = await load_record(self._database, incident.id)
         return record.stage_event("stage.finished", "learn") is not None
 
-    async def _wait(self, condition: Callable[[], Awaitable[bool]]) -> None:
-        """Wait for a condition on the database, checked after every commit and at least every five seconds."""
+    async def _wait_until_answered(self, run_id: RunId) -> None:
+        """Check the run's incidents after every commit, and at least every five seconds."""
         changed = asyncio.Event()
         unsubscribe = self._database.subscribe(lambda _: changed.set())
         try:
-            while not await condition():
+            while not await self._answered(run_id):
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(5):
                         await changed.wait()

@@ -79,7 +79,6 @@ class _PacedContext(StageContext):
         name: str | None = None,
         of: IncidentId | None = None,
     ) -> None:
-        """See StageContext."""
         await super().note(kind, actor, payload, name, of)
         if kind == "ballot.cast":
             await self.flush()

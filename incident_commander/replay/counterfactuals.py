@@ -94,7 +94,6 @@ class Counterfactuals:
                 yield TriedWhatIf(found, done, len(tries))
 
     def close(self) -> None:
-        """Stop the worker."""
         self._workers.close()
 
     @contextlib.contextmanager

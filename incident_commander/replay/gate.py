@@ -10,9 +10,10 @@ from ..actions.gate import Gate, Refused, Verifier
 from ..actions.irreversible import PersonForIrreversible
 from ..actions.policy_file import load_policy
 from ..actions.trust import TrustState, load_trust
+from ..backtest.past import PastClock
 from ..domain.ballot import Certificate
 from ..domain.base import Digest, IncidentId
-from ..domain.incident import ClockKind, Incident
+from ..domain.incident import Incident
 from ..domain.manual import Order
 from ..domain.operator import KillSwitch
 from ..domain.plan import Action, ActionName, Plan, Receipt, TrustLevel
@@ -82,27 +83,7 @@ class SimulatedGate:
         return tuple(site.executor.took)
 
     def _site(self, now: datetime) -> "_Site":
-        return _Site(_Clock(now), self._topology, self._policy, _RecordingExecutor(now, []))
-
-
-@dataclass(slots=True)
-class _Clock:
-    """A `Clock` that moves only when it is set."""
-
-    moment: datetime
-
-    @property
-    def kind(self) -> ClockKind:
-        return "simulated"
-
-    async def now(self) -> datetime:
-        return self.moment
-
-    def translate(self, stamp: datetime) -> datetime:
-        return stamp
-
-    async def advance_to(self, moment: datetime) -> None:
-        self.moment = max(self.moment, moment)
+        return _Site(PastClock(now, "simulated"), self._topology, self._policy, _RecordingExecutor(now, []))
 
 
 @dataclass(slots=True)
@@ -127,7 +108,7 @@ class _RecordingExecutor:
 class _Site:
     """The minimal implementation of the gate's `Site` protocol."""
 
-    clock: _Clock
+    clock: PastClock
     topology: PracticeTopology
     policy: Policy
     executor: _RecordingExecutor

@@ -95,10 +95,10 @@ def _defect_then(record: IncidentRecord, at: datetime) -> Defect | None:
 
 def _is_fixed(defect: Defect | None, observations: Observations) -> bool:
     """Return whether a defect in an AWS account has disappeared from its current state."""
-    found = (each.defect for each in IncidentReading(observations).defects) if defect and defect.account else None
-    return found is not None and all(
-        defect and (each.object, each.check) != (defect.object, defect.check) for each in found
-    )
+    if defect is None or not defect.account:
+        return False
+    found = (each.defect for each in IncidentReading(observations).defects)
+    return all((each.object, each.check) != (defect.object, defect.check) for each in found)
 
 
 def shortcomings(case: CaseFolder) -> list[str]:

@@ -24,7 +24,7 @@ from ..domain.findings import Diagnosis, Evidence
 from ..domain.incident import Incident
 from ..domain.memory import NOTHING_RECALLED, Recalled
 from ..domain.plan import Plan
-from ..domain.telemetry import Gap, Signal, Topology, Window
+from ..domain.telemetry import Gap, Observations, Signal, Topology, Window
 from ..ingest.sources.alertmanager import parse_alertmanager
 from ..response.observe import LOOKBACK
 from ..sandbox import POLICY_FILE
@@ -231,12 +231,15 @@ def _incident(alerts: Sequence[Alert], run: RunId) -> Incident:
 
 def keep_back(case: Case, withheld: Withheld) -> Case:
     """Remove the withheld data from a case, and record it in the case as missing telemetry."""
-    seen, signals = case.observations, withheld.signals
-    gaps = tuple(
-        Gap(signal=signal, reason=f"{signal} are withheld in this replay", remedy="repeat it without withholding them")
-        for signal in signals
-    )
-    observations = replace(
+    seen = remaining(case.observations, withheld, "are withheld in this replay", "repeat it without withholding them")
+    return replace(case, observations=seen, impact=None if "impact" in withheld.signals else case.impact)
+
+
+def remaining(seen: Observations, withheld: Withheld, why: str, remedy: str) -> Observations:
+    """Return the observations without the withheld data, and with a gap for each withheld kind of telemetry."""
+    signals = withheld.signals
+    gaps = (Gap(signal=signal, reason=f"{signal} {why}", remedy=remedy) for signal in signals)
+    return replace(
         seen,
         metrics=()
         if "metrics" in signals
@@ -253,4 +256,3 @@ def keep_back(case: Case, withheld: Withheld) -> Case:
             for each in seen.alerts
         ),
     )
-    return replace(case, observations=observations, impact=None if "impact" in signals else case.impact)

@@ -8,7 +8,7 @@ import os
 import secrets
 from pathlib import Path
 
-from pydantic import BaseModel, ConfigDict, ValidationError
+from pydantic import BaseModel, ValidationError
 
 from ..domain.ballot import Voter
 from ..domain.base import Digest, UtcDatetime, Value
@@ -130,8 +130,6 @@ class UnreadableRecording(Exception):
 
 class _Envelope(BaseModel):
     """Reads only the `format` field, which is present in every version of the recording format."""
-
-    model_config = ConfigDict(extra="ignore")
 
     format: int
 

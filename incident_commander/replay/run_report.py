@@ -110,10 +110,6 @@ def judge_run(
     receipt = record.receipt if record else None
     executed = receipt is not None and receipt.applied
     action = chosen.action if chosen else None
-    if executed and action is not None:
-        acceptable = (action.name, action.target) in answer.acceptable
-    else:
-        acceptable = not answer.acceptable
     tally = record.tally if record else None
     outcomes = record.counted_outcomes if record else []
     made = sum(not each.was_already_true for each in record.predictions) if record else 0
@@ -133,7 +129,7 @@ def judge_run(
             action=action.name if action else "none",
             target=action.target if action else None,
             executed=executed,
-            acceptable=acceptable,
+            acceptable=answer.accepts(action if executed else None),
         ),
         certificate=CertificateReport(
             valid=certificate_valid and action is not None,

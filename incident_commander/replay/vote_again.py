@@ -161,9 +161,9 @@ def single_removals(subject: Subject) -> tuple[WhatIf, ...]:
     )
 
 
-def single_faults(seed: int = 0) -> tuple[WhatIf, ...]:
+def single_faults() -> tuple[WhatIf, ...]:
     """Return one variant for each combination of a voter and a kind of fault."""
-    return tuple(WhatIf(faults={voter: kind}, seed=seed) for kind in FAULT_KINDS for voter in VOTERS)
+    return tuple(WhatIf(faults={voter: kind}) for kind in FAULT_KINDS for voter in VOTERS)
 
 
 def _stops(record: IncidentRecord, rounds: int) -> StageTimes:

@@ -1,4 +1,4 @@
-"""Cost over time: every request counted once, at the price given, and nobody is never the baseline."""
+"""Cost over time: every request counted once, at the price given."""
 
 from datetime import UTC, datetime
 from itertools import pairwise
@@ -14,7 +14,6 @@ from incident_commander.business.cost import (
     cumulative_usd,
     prices_needed,
     reached,
-    saved_usd,
     total_usd,
 )
 from incident_commander.domain.practice import Course, Courses, Flow
@@ -48,16 +47,6 @@ def test_cost_runs_up_from_nothing_scrape_by_scrape() -> None:
 
 def test_failed_requests_are_counted_without_the_slow_ones() -> None:
     assert cumulative_failed(course((2.0, 0.0, 4.0), (9.0, 9.0, 9.0)), 15) == (0, 30, 30, 90)
-
-
-def test_the_saving_is_the_humans_cost_less_ours_whatever_nobody_would_have_cost() -> None:
-    told = courses(course((1.0,)), course((3.0,), name="human"), course((900.0,), name="nobody"))
-    assert saved_usd(told, PRICES) == 0.60
-
-
-def test_a_run_that_cost_more_than_the_human_saved_less_than_nothing() -> None:
-    told = courses(course((5.0,)), course((3.0,), name="human"), course((9.0,), name="nobody"))
-    assert saved_usd(told, PRICES) == -0.60
 
 
 def test_a_kind_of_harm_without_a_price_is_refused_by_name() -> None:

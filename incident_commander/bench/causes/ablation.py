@@ -22,16 +22,16 @@ def ablate(examples: Sequence[tuple[str, Example]], weights: Mapping[str, Weight
     for set_name, example in examples:
         used = weights[set_name]
         scores = np.array([row.score(used) for row in example.rows])
-        whole = _outcome(example, scores)
+        whole = outcome(example, scores)
         for rule in {rule for row in example.rows for rule, strength in row.strengths.items() if strength}:
             strengths = np.array([row.strengths.get(rule, 0.0) for row in example.rows])
-            changes[rule].append((set_name, _outcome(example, scores - used[rule] * strengths) - whole))
+            changes[rule].append((set_name, outcome(example, scores - used[rule] * strengths) - whole))
     sizes = Counter(set_name for set_name, _ in examples)
     rules = (_summed(rule, changes[rule], sizes) for rule in prior_weights())
     return tuple(sorted(rules, key=lambda each: (-each.log_loss, each.rule)))
 
 
-def _outcome(example: Example, scores: FloatArray) -> FloatArray:
+def outcome(example: Example, scores: FloatArray) -> FloatArray:
     """Score the top cause: whether its service is right, whether its kind is right too, and the log loss in nats."""
     causes = [i for i, row in enumerate(example.rows) if row.service is not None]
     first = example.rows[max(causes, key=lambda i: scores[i])] if causes and example.service else None

@@ -50,7 +50,6 @@ def reworded(logs: Iterable[LogRecord], seed: int) -> tuple[LogRecord, ...]:
 
 @cache
 def load_sentences() -> tuple[Sentence, ...]:
-    """Read rewordings.toml."""
     return TypeAdapter(tuple[Sentence, ...]).validate_python(read_toml(FILE)["sentence"])
 
 

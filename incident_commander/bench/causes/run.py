@@ -64,10 +64,11 @@ def run_causes(
         cases = [_gather(case, waiting) for each in sets for case in each.cases()]
         if not cases:
             raise BadData("The sets hold no incident. Give another folder with --data, or more seeds with --seeds.")
-        used, weights = _weights_by_set(cases, mode)
+        examples = [(case.label.set, case.example) for case in cases]
+        used, weights = _weights_by_set(examples, mode)
         scores = [_score(case, waiting, weights[case.label.set]) for case in cases]
         asked = _ask_model(trial, most_asked, cases, scores, waiting, weights) if trial else []
-    ablation = ablate([(case.label.set, case.example) for case in cases], weights) if with_ablation else ()
+    ablation = ablate(examples, weights) if with_ablation else ()
     compared = compare(scores, asked, trial.provenance) if trial else None
     return report_of(scores, used, ablation).model_copy(update={"model": compared})
 
@@ -122,17 +123,13 @@ def _ask_model(
     return asked
 
 
-def _weights_by_set(cases: Sequence[_Case], mode: Mode) -> tuple[WeightsUsed, Mapping[str, Weights]]:
-    names = list(dict.fromkeys(case.label.set for case in cases))
+def _weights_by_set(examples: Sequence[tuple[str, Example]], mode: Mode) -> tuple[WeightsUsed, Mapping[str, Weights]]:
+    names = list(dict.fromkeys(name for name, _ in examples))
     if mode == "held_out" and len(names) > 1:
-        return mode, {name: _fitted_on([case for case in cases if case.label.set != name]) for name in names}
+        return mode, {name: fit_on_sets([(of, each) for of, each in examples if of != name]) for name in names}
     if mode == "fitted":
         try:
-            write_weights(_fitted_on(cases))
+            write_weights(fit_on_sets(examples))
         except OSError as error:
             raise BadData(f"{error.filename} cannot be written: {error.strerror}. Use --fit in a checkout.") from error
     return "single_set" if mode == "held_out" else mode, dict.fromkeys(names, shipped_weights())
-
-
-def _fitted_on(cases: Sequence[_Case]) -> Weights:
-    return fit_on_sets([(case.label.set, case.example) for case in cases])

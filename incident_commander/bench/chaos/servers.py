@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from ..process_group import ProcessGroup, free_port, wait_until
+from ..process_group import ProcessGroup, free_port, processes, wait_until
 
 START_SECONDS = 300.0
 
@@ -41,11 +41,11 @@ class Server:
     def kill(self) -> None:
         """Send SIGKILL to the server and each of its children, because PostgreSQL starts them in separate sessions."""
         os.kill(self._group.pid, signal.SIGSTOP)  # so that it starts no more
-        children = [pid for pid, parent in _processes() if parent == self._group.pid]
+        children = {pid for pid, parent, _ in processes() if parent == self._group.pid}
         for pid in children:
             os.kill(pid, signal.SIGKILL)
         self._group.kill()
-        wait_until(lambda: not dict(_processes()).keys() & children, START_SECONDS, "the end of its children")
+        wait_until(lambda: not children & {pid for pid, _, _ in processes()}, START_SECONDS, "the end of its children")
 
     def stop(self) -> None:
         """Shut the server down cleanly."""
@@ -107,12 +107,3 @@ def _running(server: Server) -> Iterator[Server]:
         yield server
     finally:
         server.stop()
-
-
-def _processes() -> Iterator[tuple[int, int]]:
-    """Yield the ID of each running process together with the ID of its parent."""
-    for entry in Path("/proc").glob("[0-9]*"):
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has just ended
-            state, parent, *_ = (entry / "stat").read_text().rpartition(") ")[2].split()
-            if state != "Z":
-                yield int(entry.name), int(parent)

@@ -97,7 +97,8 @@ def score(
     problems: Sequence[Problem], probes: Sequence[bool], *, seed: int, days: int, services: int, demand_rps: float
 ) -> MonthScores:
     """Summarise a month. `demand_rps` is the mean number of customer requests per second."""
-    paired = [p for p in problems if p.fault and p.alerted and all(each.outage for each in _three(p))]
+    noticed = [p for p in problems if p.commander.outage and p.engineer.outage and p.nobody.outage]
+    paired = [p for p in noticed if p.fault and p.alerted]
     actions = [p.action for p in problems if p.action]
     votes = [p.agreed for p in problems if p.agreed is not None]
 
@@ -150,10 +151,6 @@ def _repairs(paired: Sequence[Problem]) -> tuple[Repair, ...]:
             )
         )
     return tuple(sorted(repairs, key=lambda repair: repair.deciding_seconds + repair.assumed_seconds))
-
-
-def _three(problem: Problem) -> tuple[Damage, Damage, Damage]:
-    return problem.commander, problem.engineer, problem.nobody
 
 
 def _seconds(damage: Damage) -> float:

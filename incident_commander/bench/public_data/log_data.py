@@ -50,11 +50,7 @@ def _read(system: Path) -> LabelledLog:
     size = file.stat().st_size
     if size > _LARGEST_BYTES:
         raise BadData(f"{file} has {size:,} bytes; at most {_LARGEST_BYTES:,} are read")
-    return _parse(system.name, file, read_text(file))
-
-
-def _parse(system: str, file: Path, text: str) -> LabelledLog:
-    reader = csv.reader(io.StringIO(text, newline=""))
+    reader = csv.reader(io.StringIO(read_text(file), newline=""))
     messages: list[str] = []
     events: list[str] = []
     try:
@@ -76,4 +72,4 @@ def _parse(system: str, file: Path, text: str) -> LabelledLog:
         raise BadData(f"{file}, line {reader.line_num}: {error}; fix the CSV") from error
     if not messages:
         raise BadData(f"{file}, line 1: no rows after the head; there is nothing to score")
-    return LabelledLog(system, tuple(messages), tuple(events))
+    return LabelledLog(system.name, tuple(messages), tuple(events))

@@ -5,7 +5,7 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
-from pydantic import FiniteFloat, JsonValue, TypeAdapter
+from pydantic import FiniteFloat, TypeAdapter
 
 from ...analysis.anomalies.streaming import StreamingDetector, score_series
 from ...domain.base import Value
@@ -48,9 +48,6 @@ class NabResult(Value):
     seconds: float
     rows_per_second: float
     streaming_rows_per_second: float
-
-    def as_json(self) -> dict[str, JsonValue]:
-        return self.model_dump()
 
 
 def run_nab(data: Path, thresholds: Mapping[str, float] | None = None) -> NabResult:

@@ -147,7 +147,8 @@ def read_metrics(path: Path) -> MetricTable:
         if (node, metric, statistic) in columns:
             raise BadData(f"{path}, line 1: column {i + 2} is a second {node!r} {metric!r} {statistic!r}; remove one")
         columns[node, metric, statistic] = i
-    table = np.array([_numbers(path, number, cells) for number, cells in lines[_HEAD_ROWS:]])
+    rows = lines[_HEAD_ROWS:]
+    table = np.array([[_number(path, number, cell) if cell else math.nan for cell in cells] for number, cells in rows])
     return MetricTable(table[:, 0], columns, table[:, 1:])
 
 
@@ -193,13 +194,6 @@ def _lines(path: Path) -> Iterator[tuple[int, list[str]]]:
                 yield reader.line_num, cells
     except csv.Error as error:
         raise BadData(f"{path}, line {reader.line_num}: not CSV: {error}") from error
-
-
-def _numbers(path: Path, line: int, cells: list[str]) -> list[float]:
-    try:
-        return [float(cell) if cell else math.nan for cell in cells]
-    except ValueError:
-        return [_number(path, line, cell) if cell else math.nan for cell in cells]
 
 
 def _number(path: Path, line: int, cell: str) -> float:

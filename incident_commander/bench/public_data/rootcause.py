@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import fmean
 
-from pydantic import BaseModel, ConfigDict, JsonValue, TypeAdapter
+from pydantic import BaseModel, JsonValue, TypeAdapter
 
 from ...telemetry.case_folder import CaseFolderError
 from ...views.case_report import NO_COMMIT, CaseReport, diagnose_folder
@@ -26,7 +26,6 @@ _PUBLISHED = (
 
 
 class _Truth(BaseModel):
-    model_config = ConfigDict(extra="ignore")
     root_cause_commit: str
     first_failing_service: str
     blast_radius: tuple[str, ...] = ()
@@ -91,8 +90,7 @@ def run_rootcause(data: Path) -> RootCauseResult:
     Raises:
         BadData: the folder has no cases, or a case cannot be read.
     """
-    folders = _cases(data)
-    return RootCauseResult(tuple(_run(folder) for folder in folders))
+    return RootCauseResult(tuple(map(_run, _cases(data))))
 
 
 def rootcause_table(result: RootCauseResult) -> str:
