@@ -134,7 +134,8 @@ class AlertEvents:
             payload={},
         )
         # Validating the payload would take a tenth of an alert's time, and the ledger refuses what is not JSON.
-        self._unit.ledger.queue(event.model_copy(update={"payload": payload}))
+        event.payload.update(payload)
+        self._unit.ledger.queue(event)
 
 
 def alert_key(incident_id: IncidentId, kind: EventKind, alert: Alert, doors: tuple[EndpointReport, ...]) -> str:

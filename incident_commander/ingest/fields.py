@@ -9,6 +9,7 @@ import json
 import re
 from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
+from functools import lru_cache
 
 from pydantic import JsonValue
 
@@ -262,9 +263,13 @@ def read_time(value: JsonValue, field: str) -> datetime:
 def _time(value: JsonValue) -> datetime:
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         raise TypeError(value)
-    text = str(value).strip()
-    if not isinstance(value, str) or _EPOCH.fullmatch(text):
-        return _since_epoch(float(value))
+    return _written_time(value.strip()) if isinstance(value, str) else _since_epoch(float(value))
+
+
+@lru_cache(maxsize=64)
+def _written_time(text: str) -> datetime:
+    if _EPOCH.fullmatch(text):
+        return _since_epoch(float(text))
     if printed := _PRINTED_TIME.fullmatch(text):
         offset = "Z" if printed[3].isalpha() else printed[3]
         return datetime.fromisoformat(f"{printed[1]}T{printed[2]}{offset}")

@@ -19,7 +19,7 @@ from .placement import Outcome, Placement
 from .regrouping import split_left_over
 from .relations import Subject
 
-ALERTS_PER_TRANSACTION = 100
+ALERTS_PER_TRANSACTION = 200
 """The maximum batch size.
 
 Larger batches would delay critical alerts and notifications, and smaller batches would need more commits.

@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
+from itertools import islice
 
 from ..domain.alert import DISCOVERED_SERVICE, FORMER_SERVICE, Alert
 from ..domain.base import IncidentId, RunId
@@ -21,7 +22,8 @@ _NO_COUNTS = Counts(0, {})
 
 def subject(sent: Alert, paths: CallPaths) -> Subject:
     """Identify the service or resource that an alert is about, using the same names as the telemetry."""
-    read, about = identify(sent.labels), identify(sent.labels, paths.services)
+    read = identify(sent.labels)
+    about = identify(sent.labels, paths.services) if paths.services else read
     if ("TableName" in sent.labels or "ApiName" in sent.labels) and paths.aws.service_of(sent.labels, None):
         about = read  # the topology of earlier versions seldom had tables and APIs, so they went by the alarm's tag
     if sent.service not in (None, read.service):
@@ -41,7 +43,7 @@ def subject(sent: Alert, paths: CallPaths) -> Subject:
         labels |= {DISCOVERED_SERVICE: about.service or ""} if is_discovered else {}
     named = {"labels": labels, "service": about.service, "namespace": about.namespace, "environment": about.environment}
     alert = sent.updated(named)
-    neighbours = list(paths.within_reach(about.service))[:_MOST_NEIGHBOURS]
+    neighbours = islice(paths.within_reach(about.service), _MOST_NEIGHBOURS)
     return Subject(alert, about, keys_of(alert, about, neighbours))
 
 
@@ -63,6 +65,7 @@ class Grouping:
         self._traits = traits
         self._paths = paths
         self._matches = {} if matches is None else matches
+        self._last_stored: dict[IncidentId, object] = {}
 
     async def prefetch(self, subjects: Sequence[Subject]) -> Sequence[Subject]:
         """Load the data for matching these alerts in a few queries.
@@ -115,6 +118,9 @@ class Grouping:
     async def remember(self, new: Subject, incident_id: IncidentId, *, opened: bool) -> None:
         """Store the keys of an alert that joined an incident, so that later alerts can be matched to it."""
         alert = new.alert
+        if self._last_stored.get(incident_id) == (stored := (new.keys.own, alert.name, alert.starts_at)):
+            return
+        self._last_stored[incident_id] = stored
         brought = await self._unit.ties.add(incident_id, new.keys.own, alert.name, alert.starts_at, first=opened)
         if brought and self._traits.learns:
             await self._unit.senders.count(sender_of(alert), counted(brought), new_incident=opened)

@@ -68,17 +68,11 @@ def meant_for_alerting(alert: Alert) -> Literal["heartbeat", "silent"] | None:
         return None  # its name is a free text, such as "Dead man's switch has expired"
     reading = heartbeat_reading()
     said = " ".join(alert.annotations.values()) if len(alert.annotations) < 10 else ""
-    expression = unquote_plus(alert.generator_url)
-    if (
-        _any(reading.names, alert.name, whole=True)
-        or _any(reading.texts, said)
-        or any(f"expr={each}" in expression for each in reading.expressions)
-    ):
+    if _any(reading.names, alert.name, whole=True) or _any(reading.texts, said) or _is_constant(alert.generator_url):
         return "heartbeat"
-    severities = {
-        text.strip().lower() for name, text in alert.labels.items() if name.lower() in severity_words().labels
-    }
-    if _any(reading.silent_names, alert.name, whole=True) or severities & set(reading.silent_severities):
+    stating = severity_words().labels
+    severities = {text.strip().lower() for name, text in alert.labels.items() if name.lower() in stating}
+    if _any(reading.silent_names, alert.name, whole=True) or not severities.isdisjoint(reading.silent_severities):
         return "silent"
     return None
 
@@ -162,8 +156,12 @@ def _stopped(heartbeat: Heartbeat, now: datetime) -> Alert:
     )
 
 
-@lru_cache(maxsize=4096)
 @lru_cache(maxsize=256)
+def _is_constant(generator_url: str) -> bool:
+    return any(f"expr={each}" in unquote_plus(generator_url) for each in heartbeat_reading().expressions)
+
+
+@lru_cache(maxsize=4096)
 def _any(patterns: tuple[str, ...], text: str, *, whole: bool = False) -> bool:
     match = re.fullmatch if whole else re.search
     return any(match(pattern, text, re.IGNORECASE) for pattern in patterns)

@@ -23,6 +23,7 @@ _WRITTEN_BEFORE = re.compile(r"^(?:tag|label|dimension)_")
 _EXPORTED = "exported_"
 _ARN = re.compile(r"arn:[^:]*:[^:]*:[^:]*:[^:]*:(?:.*[:/])?([^:/]+)")
 _URL = re.compile(r"[a-z][a-z0-9+.-]*://(?:[^/@]*@)?([^/:?#]+).*", re.IGNORECASE)
+_NOT_IN_PLAIN_HOST = re.compile(r"[.:/]")
 _ADDRESS = re.compile(r"\[?[0-9a-f:]*:[0-9a-f:]*\]?|\d{1,3}(?:\.\d{1,3}){3}", re.IGNORECASE)
 _AWS_HOST = re.compile(r"ip-(\d+)-(\d+)-(\d+)-(\d+)(?:\..*)?")
 _IN_CLUSTER = re.compile(r"(?:^|/)[^./:]+\.([^./:]+)\.(?:svc(?=[.:/]|$)|local(?=[:/]|$))")
@@ -313,6 +314,8 @@ def _names(read: Mapping[str, str], workload: str, *, reported: bool, known: fro
         targets = []
     if targets and (reported or not stated or _is(stated[0], "proxies")):
         stated = [*targets[:1], *stated]
+    if stated and stated[0] and (not known or stated[0] in known):
+        return (stated[0], workload) if workload and workload != stated[0] else (stated[0],)
     job = _scrape(read.get("job", ""))
     # Exporters of machines and of server clusters use `name` for a part of them.
     named_parts = _is(job, "machine_tools") or _is(job, "kinds_of_servers")
@@ -414,6 +417,8 @@ def _host(text: str) -> str:
 
     Return an empty string for a path or an IP address.
     """
+    if not _NOT_IN_PLAIN_HOST.search(text):
+        return "" if text == "localhost" else text
     url = _URL.fullmatch(text)
     host = url[1] if url else re.sub(r":\d+$", "", text)
     if "/" in host or _ADDRESS.fullmatch(host) or _LOOPBACK.fullmatch(host):

@@ -109,10 +109,12 @@ class Placement:
             if await firing_alert(self._unit, before):
                 return await self._unit.alerts.by_fingerprint(before)
         known = await self._unit.alerts.by_fingerprint(alert.fingerprint)
+        if known:
+            return known
         sent = _sent_labels(alert)
         earlier = earlier_fingerprint(sent)
-        if known or alert.fingerprint == earlier or alert.fingerprint != fingerprint(sent):
-            return known
+        if alert.fingerprint == earlier or alert.fingerprint != fingerprint(sent):
+            return ()
         return await self._unit.alerts.by_fingerprint(earlier)
 
     async def _record_only(self, alert: Alert, known: Sequence[StoredAlert]) -> Outcome:
@@ -475,6 +477,8 @@ class Placement:
         """Return the incident with its start time adjusted to take an alert into account."""
         if not joins and is_worse(incident.severity, alert.severity):
             return incident  # it was judged when it joined, and a repetition must not move the start step by step
+        if alert.starts_at >= incident.began_at and not is_worse(alert.severity, incident.severity):
+            return incident
         own = Onset(alert.starts_at, alert.severity)
         start = common_start((own, Onset(incident.began_at, incident.severity)))
         if start <= incident.began_at or not joins or not self._context.traits.followed_up:

@@ -6,7 +6,7 @@ The keys are used to find the incidents that the alert may belong to.
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Literal, get_args
 
 from ..domain.alert import Alert
@@ -118,19 +118,11 @@ def keys_of(alert: Alert, about: Identity, neighbours: Iterable[str] = ()) -> Ke
     """
     if is_trial(alert):
         return Keys((key("rule", alert.fingerprint, alert.name),), ())  # a test is related to no other alert
-    own, asked = [key("name", alert.name)], []
-    inside = about.namespace or ""
-    for name in about.names:
-        # A service without a known namespace may be in any.
-        own += [key("service", inside, name), key("service", _ANYWHERE, name)]
-        asked.append(key("service", "", name) if inside else key("service", _ANYWHERE, name))
-    asked += [key("service", _ANYWHERE, name) for name in neighbours if name not in about.names]
-    subject = subject_of(about)
     if alert.name == "DatasourceError" and "datasource_uid" in alert.labels:
         # Grafana sends one for each rule that queries an unavailable data source.
-        own.append(key("rule", alert.name, "", alert.labels["datasource_uid"]))
-    elif subject:
-        own.append(key("rule", alert.name, inside, subject))
+        rule = key("rule", alert.name, "", alert.labels["datasource_uid"])
+    elif subject := subject_of(about):
+        rule = key("rule", alert.name, about.namespace or "", subject)
     else:
         # Rules that differ only in their time window are one, such as the two windows of a burn-rate alert.
         others = {
@@ -138,27 +130,47 @@ def keys_of(alert: Alert, about: Identity, neighbours: Iterable[str] = ()) -> Ke
             for name, text in alert.labels.items()
             if not _LASTS.fullmatch(text) and name not in severity_words().labels
         }
-        own.append(key("rule", earlier_fingerprint(others), alert.name))
-    if about.node:
-        own.append(key("runs on" if about.names else "machine", about.node))
-        asked += [key("machine", about.node)] if about.names else [key("runs on", about.node)]
-    if inside:
-        own.append(key("namespace", inside))
-    words = sorted(
-        {word for name in about.names for word in words_of(_site(name))}, key=lambda word: (-len(word), word)
-    )
+        rule = key("rule", earlier_fingerprint(others), alert.name)
+    # One event may stand for a whole Alertmanager group, whose alerts may also arrive separately.
+    is_group = alert.source in ("pagerduty", "opsgenie") and "alertname" in alert.labels
+    place = about.names, about.namespace or "", about.node, tuple(neighbours)
+    return _keys(alert.name, rule, *place, _telling(alert.labels), tuple(_alarms(alert)), is_group=is_group)
+
+
+@lru_cache(maxsize=512)
+def _keys(
+    alert_name: str,
+    rule: str,
+    names: tuple[str, ...],
+    namespace: str,
+    node: str | None,
+    neighbours: tuple[str, ...],
+    labels: tuple[tuple[str, str], ...],
+    alarms: tuple[Keys, ...],
+    *,
+    is_group: bool,
+) -> Keys:
+    # The alerts of a storm mostly differ in labels that give no key, such as `instance`.
+    own, asked = [key("name", alert_name)], []
+    for name in names:
+        # A service without a known namespace may be in any.
+        own += [key("service", namespace, name), key("service", _ANYWHERE, name)]
+        asked.append(key("service", "", name) if namespace else key("service", _ANYWHERE, name))
+    asked += [key("service", _ANYWHERE, name) for name in neighbours if name not in names]
+    own.append(rule)
+    if node:
+        own.append(key("runs on" if names else "machine", node))
+        asked.append(key("machine" if names else "runs on", node))
+    if namespace:
+        own.append(key("namespace", namespace))
+    words = sorted({word for name in names for word in words_of(_site(name))}, key=lambda word: (-len(word), word))
     own += [key("word", word) for word in words[:_MOST_WORDS]]
-    own += [key("label", name, text) for name, text in _telling(alert.labels)]
-    for alarms in _alarms(alert):
-        own += alarms.own
-        asked += alarms.asked
-    if alert.source in ("pagerduty", "opsgenie") and "alertname" in alert.labels:
-        # One event for a whole Alertmanager group, whose alerts may also arrive separately.
-        own.append(key("group", alert.name))
-        asked.append(key("member", alert.name))
-    else:
-        own.append(key("member", alert.name))
-        asked.append(key("group", alert.name))
+    own += [key("label", name, text) for name, text in labels]
+    for alarm in alarms:
+        own += alarm.own
+        asked += alarm.asked
+    own.append(key("group" if is_group else "member", alert_name))
+    asked.append(key("member" if is_group else "group", alert_name))
     return Keys(tuple(dict.fromkeys(own)), tuple(dict.fromkeys(each for each in asked if each not in own)))
 
 
@@ -175,12 +187,11 @@ def _site(name: str) -> str:
     return host[1].replace(".", "-") if host else name
 
 
-def _telling(labels: Mapping[str, str]) -> list[tuple[str, str]]:
+def _telling(labels: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     """Return the labels that may be more specific than the service, such as a database, a queue or a rack."""
     others = [(usual, text) for name, text in sorted(labels.items()) if not is_read(usual := usual_label(name))]
-    return [(name, text) for name, text in others if says_something(text) and not _RANDOM.fullmatch(text)][
-        :_MOST_LABELS
-    ]
+    telling = [(name, text) for name, text in others if says_something(text) and not _RANDOM.fullmatch(text)]
+    return tuple(telling[:_MOST_LABELS])
 
 
 def _alarms(alert: Alert) -> Iterator[Keys]:

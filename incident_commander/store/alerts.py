@@ -104,13 +104,13 @@ class EndpointReport(Value):
     @classmethod
     def of(cls, alert: Alert) -> "EndpointReport":
         """Return the report for an alert that was received once."""
-        return cls(
-            source=alert.source,
-            status=alert.status,
-            ends_at=alert.ends_at,
-            first_received_at=alert.received_at,
-            last_received_at=alert.received_at,
-        )
+        return _first_report(alert.source, alert.status, alert.ends_at, alert.received_at)
+
+
+@lru_cache(maxsize=64)
+def _first_report(source: AlertSource, status: AlertStatus, ends_at: datetime | None, at: datetime) -> EndpointReport:
+    # Most alerts of a request have the same report.
+    return EndpointReport(source=source, status=status, ends_at=ends_at, first_received_at=at, last_received_at=at)
 
 
 _REPORTS = TypeAdapter(tuple[EndpointReport, ...])
@@ -394,10 +394,15 @@ def _row(stored: StoredAlert) -> dict[str, object]:
         "starts_at": alert.starts_at,
         "ends_at": alert.ends_at,
         "document": alert.model_dump_json(),
-        "doors": _REPORTS.dump_json(stored.doors).decode(),
+        "doors": _reports_json(stored.doors),
         "expires_at": alert.expires_at if fires else None,
         "likeness": alert.recognition.likeness or None if fires and alert.recognition else None,
     }
+
+
+@lru_cache(maxsize=64)
+def _reports_json(reports: tuple[EndpointReport, ...]) -> str:
+    return _REPORTS.dump_json(reports).decode()
 
 
 _OTHER = aliased(AlertRow)

@@ -88,7 +88,7 @@ def event_hash(event: Event) -> Digest:
 
 def sealed_text(event_hash: str) -> bytes:
     """Return the message that an event's seal authenticates."""
-    return canonical_json({"ledger": "event", "hash": event_hash})
+    return b'{"hash":%b,"ledger":"event"}' % to_json(event_hash)
 
 
 def head_text(events: int, last_hash: str) -> bytes:

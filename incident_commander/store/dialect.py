@@ -33,7 +33,7 @@ from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engine
 from sqlalchemy.pool import NullPool
 
-from .sqlite import DriverConnection, begin_immediate, close_threads
+from .sqlite import DriverConnection, begin_immediate, close_threads, insert_rows
 from .url import application_url, blocking_url, shown_url
 
 WRITES = "incident_commander_writes"
@@ -185,12 +185,14 @@ def unusable(url: str, error: DatabaseError) -> DatabaseUnusable:
 async def insert_all(session: AsyncSession, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
     """Insert one or more rows. All rows must have the same columns, containing text, numbers or timezone-aware times.
 
-    On PostgreSQL, all rows are inserted in one statement. The driver would otherwise send one statement per row.
+    Many rows share one statement. The drivers would otherwise run one statement per row.
     """
-    if len(rows) > 1 and session.get_bind().dialect.name == "postgresql":
+    if len(rows) == 1:
+        await session.execute(_insert(table), rows)
+    elif session.get_bind().dialect.name == "postgresql":
         await session.execute(_insert_from_json(table, tuple(rows[0])), {"rows": to_json(rows).decode()})
     else:
-        await session.execute(_insert(table), rows)
+        await (await session.connection()).run_sync(insert_rows, table, rows)
 
 
 def forbid_changes(connection: Connection, table: str) -> None:

@@ -9,9 +9,9 @@ import asyncio
 import sqlite3
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from functools import cached_property
+from functools import cache, cached_property
 
-from sqlalchemy import AsyncAdaptedQueuePool, Connection, Engine, Pool
+from sqlalchemy import AsyncAdaptedQueuePool, Connection, Engine, Pool, Table
 from sqlalchemy.dialects import registry
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 from sqlalchemy.engine import URL
@@ -24,6 +24,12 @@ DRIVER = "sqlite+inline"
 
 SCANS = "incident_commander_scans"
 """The execution option that marks a query that might scan thousands of rows before returning a result."""
+
+_ROWS_PER_INSERT = 200
+"""The most rows in one INSERT, which keeps it far below SQLite's limit of 32,766 parameters."""
+
+_MOST_INLINE_PARAMETERS = 600
+"""A statement with more parameters takes several milliseconds, during which the event loop can parse further alerts."""
 
 _THREADS = 2
 """The number of threads: one for a writer's commit, and one for starting the next write transaction."""
@@ -72,6 +78,8 @@ class InlineSqlite(SQLiteDialect_pysqlite):
         """Execute a statement. A statement with the SCANS option runs in a thread that is not reserved for writers."""
         if context is not None and context.execution_options.get(SCANS):
             await_only(_to_its_end(self._scanner, lambda: cursor.execute(statement, parameters)))
+        elif parameters and len(parameters) > _MOST_INLINE_PARAMETERS:
+            self.wait_for(lambda: cursor.execute(statement, parameters))
         else:
             cursor.execute(statement, parameters)
 
@@ -117,6 +125,20 @@ def _begins_at_once(driver: sqlite3.Connection) -> bool:
     finally:
         driver.execute(f"PRAGMA busy_timeout={timeout}")
     return True
+
+
+def insert_rows(connection: Connection, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
+    """Insert rows with few statements, because the full-text index writes a new segment for each statement."""
+    names, dialect = tuple(rows[0]), connection.dialect
+    values = [row[name] for row in rows for name in names]
+    for place, name in enumerate(names):
+        if convert := table.c[name].type.dialect_impl(dialect).bind_processor(dialect):
+            values[place :: len(names)] = map(cache(convert), values[place :: len(names)])
+    columns, marks = ", ".join(f'"{name}"' for name in names), f"({','.join('?' * len(names))})"
+    for start in range(0, len(values), _ROWS_PER_INSERT * len(names)):
+        some = tuple(values[start : start + _ROWS_PER_INSERT * len(names)])
+        statement = f"INSERT INTO {table.name} ({columns}) VALUES {','.join([marks] * (len(some) // len(names)))}"
+        connection.exec_driver_sql(statement, some)
 
 
 def close_threads(engine: Engine) -> None:

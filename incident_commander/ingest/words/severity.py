@@ -60,10 +60,7 @@ def stated_severity(labels: Mapping[str, str]) -> Severity | None:
     If no label specifies it, a level at the start or end of the rule's name is used, as in `[P1] disk full`. This is
     needed because CloudWatch has no severity field.
     """
-    rule = labels.get("alertname", "")
-    named = _IN_NAME.search(rule) or _WORD_IN_NAME.search(rule)
-    words = [word for _, word in _stating(labels)]
-    level = first_severity([*words, *filter(None, named.groups())] if named else words)
+    level = _level(labels.get("alertname", ""), *[word for _, word in _stating(labels)])
     if level is not None:
         return level
     others = (severity_of(word) for name, word in labels.items() if name.lower().endswith("severity"))
@@ -116,6 +113,12 @@ def states_severity(label: str) -> bool:
 
 
 @lru_cache(maxsize=1024)
+def _level(rule: str, *words: str) -> Severity | None:
+    named = _IN_NAME.search(rule) or _WORD_IN_NAME.search(rule)
+    return first_severity([*words, *filter(None, named.groups())] if named else words)
+
+
+@lru_cache(maxsize=1024)
 def _meaning(value: str, source: str) -> _Meaning | None:
     words = severity_words()
     meanings = [meaning for each in (value, *_PARTS.split(value)) if (meaning := words.meaning(each, source))]
@@ -124,8 +127,8 @@ def _meaning(value: str, source: str) -> _Meaning | None:
 
 def _stating(labels: Mapping[str, str]) -> list[tuple[str, str]]:
     """Return the labels that specify a severity, in order of precedence."""
-    ranked = sorted((rank, name, word) for name, word in labels.items() if word and (rank := _rank(name)) is not None)
-    return [(name, word) for _, name, word in ranked]
+    ranked = [(rank, name, word) for name, word in labels.items() if word and (rank := _rank(name)) is not None]
+    return [(name, word) for _, name, word in sorted(ranked)]
 
 
 @lru_cache(maxsize=4096)
