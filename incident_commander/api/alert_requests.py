@@ -8,7 +8,7 @@ from fastapi import Request, Response
 from pydantic import BaseModel, JsonValue
 from starlette.requests import ClientDisconnect
 
-from ..ingest import BadAlert, Outcome, Parsed, TooManyAlerts, shown
+from ..ingest import AlertOutcome, BadAlert, Parsed, TooManyAlerts, shown
 from ..ingest.truncated import record_truncated
 from .body import read_parsed
 from .guards.gate import UNPROVEN
@@ -40,7 +40,7 @@ class AlertsAnswer(BaseModel):
     """
 
     accepted: int
-    outcomes: tuple[Outcome, ...]
+    outcomes: tuple[AlertOutcome, ...]
     changes: int = 0
     notes: tuple[str, ...] = ()
     rejected: tuple[Fault, ...] = ()
@@ -104,7 +104,7 @@ def report_refusal(request: Request, services: ApiServices, fault: Fault) -> Non
     services.lost_alerts.report(request.scope["path"], sender_of(request), problem, fault.remedy)
 
 
-def report_failed(request: Request, services: ApiServices, failed: Sequence[Outcome]) -> None:
+def report_failed(request: Request, services: ApiServices, failed: Sequence[AlertOutcome]) -> None:
     """Notify people if valid alerts could not be stored."""
     if failed:
         report_refusal(request, services, _not_stored(failed[0].updated({"reason": "it could not be stored"})))
@@ -154,7 +154,7 @@ async def take_in(request: Request, services: ApiServices, parsed: Parsed) -> Al
     )
 
 
-def _not_stored(outcome: Outcome) -> Fault:
+def _not_stored(outcome: AlertOutcome) -> Fault:
     remedy = "report this error with the server's log: the alert itself is valid"
     return Fault(field="alert", value=outcome.fingerprint, problem=outcome.reason, remedy=remedy)
 

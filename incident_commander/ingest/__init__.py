@@ -3,7 +3,7 @@
 from .bad_alert import BadAlert, Parsed, TooManyAlerts, shown
 from .intake import Acceptance, Intake, Overloaded
 from .limits import MAX_BODY_BYTES
-from .placement import Outcome
+from .placement import AlertOutcome
 from .regrouping import CannotRegroup, merge, move, split
 from .sources.alertmanager import parse_alertmanager
 from .sources.cloud_events import parse_binary_cloud_event, parse_cloud_event, parse_cloud_events
@@ -18,10 +18,10 @@ from .sources.sns_trust import Sns, SnsRefused, SnsTrust, SnsUnavailable, Unveri
 __all__ = [
     "MAX_BODY_BYTES",
     "Acceptance",
+    "AlertOutcome",
     "BadAlert",
     "CannotRegroup",
     "Intake",
-    "Outcome",
     "Overloaded",
     "Parsed",
     "Sns",

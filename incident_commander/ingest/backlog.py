@@ -9,7 +9,7 @@ from itertools import count
 from ..domain.alert import SEVERITIES, Alert, Severity
 from ..domain.base import Fingerprint, RunId
 from .events import Context
-from .placement import Outcome
+from .placement import AlertOutcome
 
 
 @dataclass(slots=True, eq=False)
@@ -22,7 +22,7 @@ class Request:
     alerts: Sequence[Alert]
     contexts: Mapping[RunId | None, Context]
     done: asyncio.Future[None]
-    outcomes: dict[int, Outcome] = field(default_factory=dict)
+    outcomes: dict[int, AlertOutcome] = field(default_factory=dict)
 
 
 @dataclass(slots=True, eq=False)
@@ -35,7 +35,7 @@ class Delivery:
     arrival: int
     taken: bool = False
 
-    def settle(self, outcome: Outcome) -> None:
+    def settle(self, outcome: AlertOutcome) -> None:
         """Record the outcome for this alert. The request completes when all of its alerts have an outcome."""
         request = self.request
         request.outcomes[self.position] = outcome
@@ -60,7 +60,6 @@ class Backlog:
         return self._waiting
 
     def add(self, request: Request) -> None:
-        """Queue the alerts of a request."""
         by_severity: dict[Severity, deque[Delivery]] = {}
         for position, alert in enumerate(request.alerts):
             delivery = Delivery(alert, request, position, next(self._arrivals))

@@ -100,7 +100,6 @@ class AlertEvents:
         self.append(alert_key(incident_id, kind, alert, doors), kind, incident_id, payload)
 
     def reopened(self, incident: Incident, cause: Alert, reason: str) -> None:
-        """Record that an ended incident was reopened."""
         payload: JsonObject = {
             "from": incident.status,
             "to": "open",

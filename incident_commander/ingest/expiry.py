@@ -15,8 +15,6 @@ from .placement import Placement
 from .regrouping import split_left_over
 from .senders import resolving_sender_of
 
-"""The prefix of the expiry reason that the ledger records for an alert whose sender never resolves alerts."""
-
 
 def with_expiry(alert: Alert, default: timedelta | None) -> Alert:
     """Return the alert with `expires_at` set, if the alert should expire when it is not sent again.

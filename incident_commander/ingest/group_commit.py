@@ -15,7 +15,7 @@ from ..store import Database, Unit, is_unavailable
 from .backlog import Backlog, Delivery, Request
 from .events import Context
 from .grouping import RuleMatches
-from .placement import Outcome, Placement
+from .placement import AlertOutcome, Placement
 from .regrouping import split_left_over
 from .relations import Subject
 
@@ -83,7 +83,7 @@ class GroupCommit:
     def _has_written(self, alerts: int, seconds: float) -> bool:
         return len(self._written) >= alerts and time.monotonic() - self._written[-alerts] < seconds
 
-    async def take(self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, Context]) -> tuple[Outcome, ...]:
+    async def take(self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, Context]) -> tuple[AlertOutcome, ...]:
         """Store alerts and group them into incidents, and return their outcomes once they are committed.
 
         An alert that cannot be stored has the outcome `failed`, which does not affect the other alerts.
@@ -179,7 +179,9 @@ class GroupCommit:
             batch[0].settle(_failed(batch[0].alert, error))
 
 
-async def _place(unit: Unit, batch: Sequence[Delivery], matches: Mapping[RunId | None, RuleMatches]) -> list[Outcome]:
+async def _place(
+    unit: Unit, batch: Sequence[Delivery], matches: Mapping[RunId | None, RuleMatches]
+) -> list[AlertOutcome]:
     stretch = _Stretch()
     placements: dict[RunId | None, Placement] = {}
     read: list[tuple[Placement, Subject]] = []
@@ -200,7 +202,7 @@ async def _place(unit: Unit, batch: Sequence[Delivery], matches: Mapping[RunId |
     return outcomes
 
 
-async def _split_left_over(unit: Unit, batch: Sequence[Delivery], outcomes: Sequence[Outcome]) -> bool:
+async def _split_left_over(unit: Unit, batch: Sequence[Delivery], outcomes: Sequence[AlertOutcome]) -> bool:
     """Move old alerts out of a manually merged incident into a separate one, if no other alerts are still firing.
 
     This runs in the transaction that resolves the other alerts, so that nobody is notified of the intermediate state.
@@ -222,7 +224,7 @@ class _Stretch:
             self._began = time.monotonic()
 
 
-def _failed(alert: Alert, error: Exception) -> Outcome:
+def _failed(alert: Alert, error: Exception) -> AlertOutcome:
     _log.error("alert=<%s> | it could not be stored", alert.fingerprint, exc_info=error)
     reason = f"it could not be stored ({type(error).__name__}); the server's log has the details"
-    return Outcome(fingerprint=alert.fingerprint, incident_id=None, became="failed", reason=reason)
+    return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="failed", reason=reason)

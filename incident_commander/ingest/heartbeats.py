@@ -55,7 +55,6 @@ class HeartbeatReading(Value):
 
 @cache
 def heartbeat_reading() -> HeartbeatReading:
-    """Load and validate the rules in `heartbeats.toml`."""
     return load_toml(_FILE, HeartbeatReading)
 
 

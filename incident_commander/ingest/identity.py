@@ -123,7 +123,6 @@ class Identity:
 
 @cache
 def identity_reading() -> IdentityReading:
-    """Load and validate the rules in `identity.toml`."""
     return load_toml(_FILE, IdentityReading)
 
 

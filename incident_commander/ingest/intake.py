@@ -30,7 +30,7 @@ from .events import Context
 from .expiry import with_expiry
 from .group_commit import GroupCommit
 from .grouping_upkeep import report_stopped_heartbeats, tidy_ties
-from .placement import Outcome, Placement, firing_alert
+from .placement import AlertOutcome, Placement, firing_alert
 from .regrouping import split_left_over
 
 MAX_WAITING = 20_000
@@ -80,7 +80,7 @@ class Overloaded(Exception):
 class Acceptance(Value):
     """The outcomes of a request's alerts, in the order of the request. All alerts that did not fail are committed."""
 
-    outcomes: tuple[Outcome, ...] = ()
+    outcomes: tuple[AlertOutcome, ...] = ()
 
     @property
     def opened(self) -> tuple[IncidentId, ...]:
@@ -89,7 +89,7 @@ class Acceptance(Value):
         return tuple(incident_id for incident_id in begun if incident_id is not None)
 
     @property
-    def failed(self) -> tuple[Outcome, ...]:
+    def failed(self) -> tuple[AlertOutcome, ...]:
         """The alerts that could not be stored."""
         return tuple(outcome for outcome in self.outcomes if outcome.became == "failed")
 

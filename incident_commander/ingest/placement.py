@@ -36,7 +36,7 @@ TRIAL_LASTS = timedelta(minutes=5)
 """How long a test alert fires."""
 
 
-class Outcome(Value):
+class AlertOutcome(Value):
     """The result of processing one alert.
 
     Attributes:
@@ -78,8 +78,7 @@ class Placement:
         titles = [await unique_title(new.alert, new.about, _never_taken) for new in may_open]
         await self._unit.incidents.read_titles(titles)
 
-    async def take(self, new: Subject) -> Outcome:
-        """Process an alert."""
+    async def take(self, new: Subject) -> AlertOutcome:
         alert = new.alert
         if self._context.traits.own_monitoring:
             await self._unit.senders.heard(sender_of(alert), self._context.now)
@@ -92,13 +91,13 @@ class Placement:
             new = replace(new, alert=alert)
         if late := overtaken(known, alert):
             standing = next((stored.incident_id for stored in known if stored.incident_id), None)
-            return Outcome(fingerprint=alert.fingerprint, incident_id=standing, became="recorded", reason=late)
+            return AlertOutcome(fingerprint=alert.fingerprint, incident_id=standing, became="recorded", reason=late)
         if (kind := meant_for_alerting(alert)) and not any(stored.incident_id for stored in known):
             stopped = await take_heartbeat(self._unit, alert, self._context.now) if kind == "heartbeat" else None
             return await self.place(stored) if (stored := stopped) else await self._record_only(alert, known)
         return await (self._fires(new, known) if alert.status == "firing" else self._resolves(alert, known))
 
-    async def place(self, alert: Alert) -> Outcome:
+    async def place(self, alert: Alert) -> AlertOutcome:
         """Process an internally created alert, whose times are already on the incident's clock."""
         new, known = subject(alert, self._context.paths), await self._unit.alerts.by_fingerprint(alert.fingerprint)
         return await (self._fires(new, known) if alert.status == "firing" else self._is_over(new.alert, known))
@@ -117,12 +116,12 @@ class Placement:
             return ()
         return await self._unit.alerts.by_fingerprint(earlier)
 
-    async def _record_only(self, alert: Alert, known: Sequence[StoredAlert]) -> Outcome:
+    async def _record_only(self, alert: Alert, known: Sequence[StoredAlert]) -> AlertOutcome:
         """Store an alert that only monitors or controls the alerting system, without opening an incident."""
         stored = next(iter(known), None)
         await self._unit.alerts.save(alert, None, merge(stored, alert).doors if stored else ())
         reason = "This alert only monitors or controls alerting, so it needs no response."
-        return Outcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
+        return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
 
     async def acknowledge(self, fingerprint: Fingerprint, source: AlertSource, by: str = "") -> IncidentId | None:
         """Acknowledge a firing alert and its incident. `by` is the person who acknowledged the alert, if known."""
@@ -200,7 +199,7 @@ class Placement:
             }
         )
 
-    async def _fires(self, new: Subject, known: Sequence[StoredAlert]) -> Outcome:
+    async def _fires(self, new: Subject, known: Sequence[StoredAlert]) -> AlertOutcome:
         alert, before = new.alert, ""
         came_back: tuple[StoredAlert, Incident] | None = None
         for stored in known:
@@ -265,7 +264,7 @@ class Placement:
             and alert.starts_at <= ended_at + COMES_AND_GOES_WITHIN
         )
 
-    async def _resolves(self, alert: Alert, known: Sequence[StoredAlert]) -> Outcome:
+    async def _resolves(self, alert: Alert, known: Sequence[StoredAlert]) -> AlertOutcome:
         """Resolve the stored alerts that a resolution message refers to."""
         others = await also_resolved(self._unit, alert.recognition, known) if alert.recognition else []
         is_known = any(stored.alert.status == "firing" for stored in known)
@@ -279,19 +278,19 @@ class Placement:
                 await self._unit.senders.note_resolution(resolving_sender_of(each))
         return outcomes[0]
 
-    async def _is_over(self, alert: Alert, known: Sequence[StoredAlert]) -> Outcome:
+    async def _is_over(self, alert: Alert, known: Sequence[StoredAlert]) -> AlertOutcome:
         firing = next((stored for stored in known if stored.alert.status == "firing"), None)
         stored = firing or next(iter(known), None)
         if stored is None:
             reason = "This alert was never received as firing."
             await self._unit.alerts.save(alert, None)
-            return Outcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
+            return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="recorded", reason=reason)
         merged = merge(stored, alert)
         if firing is None:
             # Already over: the delivery is counted, and the first end is kept.
             await self._unit.alerts.save(stored.alert, stored.incident_id, merged.doors)
             reason = f"The alert was already {stored.alert.status}."
-            return Outcome(
+            return AlertOutcome(
                 fingerprint=alert.fingerprint, incident_id=stored.incident_id, became="recorded", reason=reason
             )
         await self._unit.alerts.save(merged.alert, stored.incident_id, merged.doors)
@@ -301,7 +300,9 @@ class Placement:
                 "alert.resolved", stored.incident_id, merged.alert, merged.doors, reason, source=alert.source
             )
             await self._widen(await self._unit.incidents.get(stored.incident_id), alert)
-        return Outcome(fingerprint=alert.fingerprint, incident_id=stored.incident_id, became="resolved", reason=reason)
+        return AlertOutcome(
+            fingerprint=alert.fingerprint, incident_id=stored.incident_id, became="resolved", reason=reason
+        )
 
     async def regroup(
         self, stored: StoredAlert, into: Incident | None, reason: str, code: ReasonCode = ""
@@ -316,7 +317,7 @@ class Placement:
 
     async def _open(
         self, new: Subject, reason: str, stored: StoredAlert | None = None, code: ReasonCode = ""
-    ) -> Outcome:
+    ) -> AlertOutcome:
         alert, about, run = new.alert, new.about, self._context.run
 
         async def is_taken(title: str) -> bool:
@@ -353,10 +354,9 @@ class Placement:
             },
         )
         await self._keep(new, incident, reason, stored, (), opened=True, code=code)
-        return Outcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="opened", reason=reason)
+        return AlertOutcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="opened", reason=reason)
 
     async def _reopen(self, incident: Incident, alert: Alert, meaning: str) -> Incident:
-        """Reopen a recently ended incident."""
         since = in_words(max(alert.starts_at - (incident.ended_at or alert.starts_at), timedelta()))
         reason = f"{alert.name} fired {since} after the incident ended. {meaning}"
         self._events.reopened(incident, alert, reason)
@@ -375,7 +375,7 @@ class Placement:
         *,
         after_end: str | None = None,
         code: ReasonCode = "",
-    ) -> Outcome:
+    ) -> AlertOutcome:
         """Add an alert to an incident.
 
         Args:
@@ -387,7 +387,7 @@ class Placement:
         moved = stored if stored and stored.incident_id != incident.id else None
         changes = await self._widen(incident, new.alert, new, moved)
         await self._keep(new, incident, reason, stored, changes, opened=False, code=code)
-        return Outcome(
+        return AlertOutcome(
             fingerprint=new.alert.fingerprint,
             incident_id=incident.id,
             became="grouped",
@@ -424,7 +424,7 @@ class Placement:
             code=code,
         )
 
-    async def _again(self, alert: Alert, stored: StoredAlert, incident: Incident) -> Outcome:
+    async def _again(self, alert: Alert, stored: StoredAlert, incident: Incident) -> AlertOutcome:
         merged = merge(stored, alert)
         await self._unit.alerts.save(merged.alert, incident.id, merged.doors)
         reason = " ".join(merged.changes) or "The alert was sent again without changes."
@@ -434,7 +434,7 @@ class Placement:
         if merged.changes:
             self._events.record("alert.resent", incident.id, merged.alert, merged.doors, reason, source=alert.source)
             await self._widen(incident, alert)
-        return Outcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="resent", reason=reason)
+        return AlertOutcome(fingerprint=alert.fingerprint, incident_id=incident.id, became="resent", reason=reason)
 
     async def _widen(
         self, incident: Incident, alert: Alert, new: Subject | None = None, moved: StoredAlert | None = None

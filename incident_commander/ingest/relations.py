@@ -75,7 +75,6 @@ def key(kind: Kind, *parts: str) -> str:
 
 
 def kind_of(tie: str) -> Kind:
-    """Return the kind of a grouping key."""
     kind: Kind = tie.split(_SEPARATOR, 1)[0]  # type: ignore[assignment]
     return kind
 

@@ -140,7 +140,6 @@ class SqsConsumer:
 
     @property
     def state(self) -> QueueState:
-        """The last known state of the queue."""
         return self._state
 
     async def run(self) -> None:

@@ -64,7 +64,6 @@ class StoredAccounts(Repository):
         return [Account.model_validate_json(document) for document in documents]
 
     async def exist(self) -> bool:
-        """Return whether there is any account."""
         return await self._session.scalar(select(AccountRow.key).limit(1)) is not None
 
     async def put(self, account: Account) -> None:
@@ -95,5 +94,4 @@ class StoredAccounts(Repository):
         await self._session.flush()
 
     async def remove(self, *digests: Digest) -> None:
-        """Delete credentials."""
         await self._session.execute(delete(CredentialRow).where(col(CredentialRow.digest).in_(digests)))

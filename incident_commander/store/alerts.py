@@ -202,7 +202,6 @@ class Alerts:
         self._touch(incident_id)
 
     async def flush(self) -> None:
-        """Write the saved alerts to the database."""
         if not self._unsaved:
             return
         (unsaved, self._unsaved), (reworded, self._reworded) = (self._unsaved, {}), (self._reworded, set())

@@ -33,7 +33,6 @@ class EncryptedValues:
             await self._values.put(name, {"encrypted": self.encrypt(document)})
 
     def encrypt(self, document: bytes) -> str:
-        """Return a document as encrypted text."""
         return self._cipher.encrypt(document).decode("ascii")
 
     def decrypt(self, encrypted: str, parse: Callable[[bytes], T]) -> T:

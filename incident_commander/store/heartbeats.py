@@ -41,7 +41,6 @@ class Heartbeats(Repository):
         return None if row is None else _heartbeat(row)
 
     async def save(self, heartbeat: Heartbeat) -> None:
-        """Store a heartbeat's current state."""
         row = HeartbeatRow(
             fingerprint=heartbeat.alert.fingerprint,
             received=heartbeat.received,
@@ -55,7 +54,6 @@ class Heartbeats(Repository):
         await self._session.flush()
 
     async def delete(self, fingerprint: Fingerprint) -> None:
-        """Delete a heartbeat."""
         await self._session.execute(delete(HeartbeatRow).where(col(HeartbeatRow.fingerprint) == fingerprint))
 
     async def containing(self, text: str) -> Sequence[Heartbeat]:

@@ -121,7 +121,6 @@ class Incidents:
         self._touch(incident.id)
 
     async def flush(self) -> None:
-        """Write the new and updated incidents to the database."""
         (unsaved, self._unsaved), (new, self._new) = (self._unsaved, {}), (self._new, {})
         if unsaved:
             self._titled.clear()

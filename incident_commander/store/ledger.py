@@ -160,7 +160,6 @@ class Ledger:
         self._touch(event.incident_id)
 
     async def flush(self) -> None:
-        """Write the queued events."""
         if self._queued:
             await self._append(self._queued, _SAME)
             self._queued = []

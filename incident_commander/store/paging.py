@@ -126,7 +126,6 @@ class PagingFacts(Repository):
         return [CurrentAlert(*row) for row in await self._session.execute(query.order_by(place))]
 
     async def alerts(self, rows: Collection[int]) -> dict[int, Alert]:
-        """Return the alerts in the given rows."""
         found = await self._session.execute(select(_ALERT.id, _ALERT.document).where(_ALERT.id.in_(list(rows))))
         return {row: Alert.model_validate_json(document) for row, document in found}
 

@@ -21,7 +21,6 @@ class PracticeRuns(Repository):
     """Provides access to the practice runs within one transaction."""
 
     async def add(self, run: PracticeRun) -> None:
-        """Store a new practice run."""
         self._session.add(
             PracticeRunRow(id=run.id, ended=run.ended, started_at=run.started_at, document=run.model_dump_json())
         )

@@ -30,12 +30,10 @@ async def open_risk(values: Values, risk_id: str) -> TrackedRisk | None:
 
 
 async def put_risk(values: Values, risk: TrackedRisk) -> None:
-    """Store an open risk."""
     await values.put(_OPEN + risk.id, risk.model_dump(mode="json"))
 
 
 async def delete_risk(values: Values, risk_id: str) -> None:
-    """Remove an open risk."""
     await values.delete(_OPEN + risk_id)
 
 

@@ -86,7 +86,6 @@ class Senders:
             self._unsaved.add((sender, value))
 
     async def flush(self) -> None:
-        """Write the label value counts that have changed."""
         unsaved, self._unsaved, counts = self._unsaved, set(), self._values
         if new := unsaved - self._stored:
             rows = [{"sender": sender, "value": value, "incidents": counts[sender, value]} for sender, value in new]

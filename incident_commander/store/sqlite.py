@@ -95,7 +95,6 @@ class InlineSqlite(SQLiteDialect_pysqlite):
         await_only(_to_its_end(self._threads, work))
 
     def close(self) -> None:
-        """Stop the threads."""
         self._threads.shutdown(wait=False)
         self._scanner.shutdown(wait=False)
 

@@ -212,7 +212,6 @@ class Ties:
             await self._session.execute(_UPDATE, changed)
 
     async def remove(self, incident_id: IncidentId) -> None:
-        """Delete the ties of an incident."""
         await self._session.execute(delete(IncidentTieRow).where(col(IncidentTieRow.incident_id) == incident_id))
         self.changed = True
         self._unsaved = {pair: row for pair, row in self._unsaved.items() if pair[0] != incident_id}

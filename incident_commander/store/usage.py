@@ -33,7 +33,6 @@ class UsageLog(Repository):
     """Provides access to the recorded calls to AI services within one transaction."""
 
     async def add(self, usage: Usage) -> None:
-        """Store a call to an AI service."""
         usd = usage.cost.usd
         self._session.add(
             UsageRow(

@@ -23,7 +23,6 @@ class WriteLock:
 
     @asynccontextmanager
     async def held(self, *, urgent: bool) -> AsyncIterator[None]:
-        """Hold the lock within the block."""
         if self._held:
             await self._wait(self._urgent if urgent else self._ordinary)
         self._held = True

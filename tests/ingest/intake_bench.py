@@ -10,7 +10,7 @@ from incident_commander.domain.alert import Alert
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.event import Event
 from incident_commander.domain.incident import Incident
-from incident_commander.ingest import Intake, Outcome, parse_alertmanager, parse_generic
+from incident_commander.ingest import AlertOutcome, Intake, parse_alertmanager, parse_generic
 from incident_commander.store import Database
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
@@ -34,17 +34,17 @@ class IntakeBench:
     async def _opened(self, incident_id: IncidentId) -> None:
         self.called.append(incident_id)
 
-    async def fire(self, *alerts: Labels, minute: float = 0, **annotations: str) -> list[Outcome]:
+    async def fire(self, *alerts: Labels, minute: float = 0, **annotations: str) -> list[AlertOutcome]:
         """Post alerts that begin some minutes after noon."""
         return await self._post(alerts, minute, None, annotations)
 
-    async def resolve(self, *alerts: Labels, minute: float, began: float = 0) -> list[Outcome]:
+    async def resolve(self, *alerts: Labels, minute: float, began: float = 0) -> list[AlertOutcome]:
         """Post that alerts are over."""
         return await self._post(alerts, began, minute, {})
 
-    async def send(self, *bodies: JsonValue) -> list[Outcome]:
+    async def send(self, *bodies: JsonValue) -> list[AlertOutcome]:
         """Post bodies to the generic endpoint, one after the other."""
-        outcomes: list[Outcome] = []
+        outcomes: list[AlertOutcome] = []
         for body in bodies:
             parsed = parse_generic(body, self.worlds.live.at)
             assert not parsed.bad
@@ -58,7 +58,7 @@ class IntakeBench:
 
     async def _post(
         self, alerts: Sequence[Labels], began: float, ended: float | None, annotations: dict[str, str]
-    ) -> list[Outcome]:
+    ) -> list[AlertOutcome]:
         now = max(self.worlds.live.at, at(began if ended is None else ended))
         self.worlds.live.at = now
         entries: list[JsonValue] = [

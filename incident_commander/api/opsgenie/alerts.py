@@ -20,7 +20,7 @@ from ..alert_requests import any_body, read_alerts, report_failed
 from ..body import read_json
 from ..problems import Refused
 from ..services import ApiServices
-from .protocol import RESPONSES, Answer, answered, key_of, not_served, unescaped
+from .protocol import RESPONSES, OpsgenieAnswer, answered, key_of, not_served, unescaped
 from .request_ids import ACTIONS, NO_ALERT, RESULTS, RequestId
 
 _POSTED = ("close", "acknowledge", "notes", "tags", "details")
@@ -57,7 +57,7 @@ def alerts_router(services: ApiServices) -> APIRouter:
     def own(request: Request) -> OwnAlerts:
         return OwnAlerts(services.intake, services.database, key_of(request))
 
-    @router.post("", status_code=202, response_model=Answer, openapi_extra=any_body("An alert.", _ALERT))
+    @router.post("", status_code=202, response_model=OpsgenieAnswer, openapi_extra=any_body("An alert.", _ALERT))
     async def create_alert(request: Request) -> JSONResponse:
         """Create an alert, or update the open alert that has the same alias."""
         notes: list[str] = []
@@ -73,7 +73,7 @@ def alerts_router(services: ApiServices) -> APIRouter:
             raise BadAlert("body", alert.name, failed[0].reason, "report this error with the server's log")
         return _accepted(request, alert.fingerprint, "create", "done", *notes)
 
-    @router.get("/requests/{request_id}", response_model=Answer)
+    @router.get("/requests/{request_id}", response_model=OpsgenieAnswer)
     async def request_status(request: Request, request_id: str) -> JSONResponse:
         """Get the result of a request and the ID of its alert."""
         asked = RequestId.parse(request_id)
@@ -92,7 +92,7 @@ def alerts_router(services: ApiServices) -> APIRouter:
         }
         return answered(request, 200, data=data)
 
-    @router.get("/{identifier:path}", response_model=Answer)
+    @router.get("/{identifier:path}", response_model=OpsgenieAnswer)
     async def get_alert(request: Request, identifier: str, kind: _Type = "id") -> JSONResponse:
         """Get an alert. A lookup by alias or tiny ID finds only open alerts."""
         stored = await own(request).find(unescaped(identifier), _identifier_type(kind))
@@ -103,14 +103,14 @@ def alerts_router(services: ApiServices) -> APIRouter:
             incident = await unit.incidents.find(stored.incident_id) if stored.incident_id else None
         return answered(request, 200, data=_shown(stored, acknowledged=bool(incident and incident.taken_by)))
 
-    @router.post("/{identifier:path}/{action}", status_code=202, response_model=Answer, openapi_extra=_ACTION)
+    @router.post("/{identifier:path}/{action}", status_code=202, response_model=OpsgenieAnswer, openapi_extra=_ACTION)
     async def act_on_alert(request: Request, identifier: str, action: _Posted, kind: _Type = "id") -> JSONResponse:
         """Close or acknowledge an alert, or add a note, tags or details."""
         if action not in _POSTED:
             raise not_served(request)
         return await _act(request, own(request), identifier, _identifier_type(kind), action)
 
-    @router.put("/{identifier:path}/{action}", status_code=202, response_model=Answer, openapi_extra=_ACTION)
+    @router.put("/{identifier:path}/{action}", status_code=202, response_model=OpsgenieAnswer, openapi_extra=_ACTION)
     async def update_alert(request: Request, identifier: str, action: _Put, kind: _Type = "id") -> JSONResponse:
         """Replace the message, description or priority of an alert."""
         if action not in _PUT:

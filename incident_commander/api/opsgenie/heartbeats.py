@@ -14,7 +14,7 @@ from ...store import Heartbeat
 from ..body import body_of, read_json
 from ..problems import Refused
 from ..services import ApiServices
-from .protocol import RESPONSES, Answer, answered, key_of, not_served, unescaped
+from .protocol import RESPONSES, OpsgenieAnswer, answered, key_of, not_served, unescaped
 
 _SWITCHES = {"enable": True, "disable": False}
 _Switch = Annotated[str, Path(json_schema_extra={"enum": list(_SWITCHES)})]
@@ -28,17 +28,17 @@ def heartbeats_router(services: ApiServices) -> APIRouter:
     def own(request: Request) -> OwnHeartbeats:
         return OwnHeartbeats(services.intake, services.database, key_of(request))
 
-    @router.get("/{name:path}/ping", status_code=202, response_model=Answer)
-    @router.post("/{name:path}/ping", status_code=202, response_model=Answer)
-    @router.put("/{name:path}/ping", status_code=202, response_model=Answer)
-    @router.patch("/{name:path}/ping", status_code=202, response_model=Answer)
+    @router.get("/{name:path}/ping", status_code=202, response_model=OpsgenieAnswer)
+    @router.post("/{name:path}/ping", status_code=202, response_model=OpsgenieAnswer)
+    @router.put("/{name:path}/ping", status_code=202, response_model=OpsgenieAnswer)
+    @router.patch("/{name:path}/ping", status_code=202, response_model=OpsgenieAnswer)
     async def ping_heartbeat(request: Request, name: str) -> JSONResponse:
         """Report that a job is alive. The body is ignored. If no heartbeat has this name, one is created."""
         pinged = _shown(await own(request).ping(unescaped(name)))
         notes: list[JsonValue] = [] if "interval" in pinged else [_NO_INTERVAL]
         return answered(request, 202, result="PONG - Heartbeat received", notes=notes)
 
-    @router.post("", status_code=201, response_model=Answer, openapi_extra=body_of(Definition))
+    @router.post("", status_code=201, response_model=OpsgenieAnswer, openapi_extra=body_of(Definition))
     async def add_heartbeat(request: Request) -> JSONResponse:
         """Add a heartbeat.
 
@@ -49,24 +49,24 @@ def heartbeats_router(services: ApiServices) -> APIRouter:
         name = as_text(fields.get("name"))
         return answered(request, 201, data=_found(name, await own(request).define(name, fields, add=True)))
 
-    @router.get("", response_model=Answer)
+    @router.get("", response_model=OpsgenieAnswer)
     async def list_heartbeats(request: Request) -> JSONResponse:
         """List all heartbeats, sorted by name."""
         shown = sorted(map(_shown, await own(request).all()), key=lambda each: str(each["name"]))
         return answered(request, 200, data={"heartbeats": list(shown)})
 
-    @router.get("/{name:path}", response_model=Answer)
+    @router.get("/{name:path}", response_model=OpsgenieAnswer)
     async def get_heartbeat(request: Request, name: str) -> JSONResponse:
         """Get a heartbeat by its name."""
         return answered(request, 200, data=_found(name, await own(request).find(unescaped(name))))
 
-    @router.patch("/{name:path}", response_model=Answer, openapi_extra=body_of(Definition))
+    @router.patch("/{name:path}", response_model=OpsgenieAnswer, openapi_extra=body_of(Definition))
     async def update_heartbeat(request: Request, name: str) -> JSONResponse:
         """Update the heartbeat with the fields in the request body. The name cannot be changed."""
         changed = await own(request).define(unescaped(name), read_object(await read_json(request), "body"), add=False)
         return answered(request, 200, data=_found(name, changed))
 
-    @router.post("/{name:path}/{switch}", response_model=Answer)
+    @router.post("/{name:path}/{switch}", response_model=OpsgenieAnswer)
     async def switch_heartbeat(request: Request, name: str, switch: _Switch) -> JSONResponse:
         """Enable or disable a heartbeat, and restart its interval."""
         if switch not in _SWITCHES:
@@ -74,7 +74,7 @@ def heartbeats_router(services: ApiServices) -> APIRouter:
         changed = await own(request).define(unescaped(name), {"enabled": _SWITCHES[switch]}, add=False)
         return answered(request, 200, data=_found(name, changed))
 
-    @router.delete("/{name:path}", response_model=Answer)
+    @router.delete("/{name:path}", response_model=OpsgenieAnswer)
     async def delete_heartbeat(request: Request, name: str) -> JSONResponse:
         """Delete a heartbeat and resolve its alert."""
         if not await own(request).delete(unescaped(name)):

@@ -23,7 +23,7 @@ _SERVED = (
 )
 
 
-class Answer(BaseModel):
+class OpsgenieAnswer(BaseModel):
     """A response in Opsgenie's format. `took` is in seconds. `notes` is an extra field that Opsgenie does not have."""
 
     requestId: str
@@ -60,7 +60,7 @@ def unescaped(parameter: str) -> str:
 
 
 def answered(request: Request, status: int, **fields: JsonValue) -> JSONResponse:
-    """Return a response in Opsgenie's format, with the given fields of `Answer`."""
+    """Return a response in Opsgenie's format, with the given fields of `OpsgenieAnswer`."""
     return JSONResponse(common_fields(request.scope) | fields, status)
 
 

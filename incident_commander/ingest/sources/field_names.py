@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import islice
+from typing import NamedTuple
 
 from pydantic import JsonValue
 
@@ -13,7 +14,6 @@ from ..words.severity import first_severity, severity_of, severity_words
 from ..words.status import means_recovery, status_of
 from ..words.word_table import plain
 from .extra_labels import detail_fields, own_fields
-from .title_prefix import Title, read_title
 
 _NAMES = ("title", "alert_name", "alertname", "rule_name", "check_name", "search_name", "check", "message", "subject")
 _OTHER_NAMES = ("name", "alert_title", "event_title", *_NAMES, "alert", "alarm", "rule", "monitor", "trigger")
@@ -47,6 +47,26 @@ _OTHER_IDS = (
 _UNFILLED = re.compile(r"\$[A-Z_]+\$?|\$[a-z_.]+\$|\{[A-Z]+(?:\.[A-Z]+)+\}")
 """Matches a template macro that Datadog, Nagios, Icinga or Zabbix failed to replace."""
 _DATADOG_EVENT_ID = re.compile(r"\d{17,20}")
+_PREFIX = re.compile(
+    r"(?:\[(?P<priority>P[1-5])\]\s*)?"
+    r"(?:\[(?P<bracketed>[\w -]{1,40}?)(?: on \{(?P<scope>[^}]*)\}| on [^]]*|:\d+)?\]"
+    r"|(?P<word>problem|resolved|recovered|recovery)(?: in [\dhms ]+)?:)\s*(?=\S)",
+    re.IGNORECASE,
+)
+"""Matches the prefixes of alert titles, such as `[P1] [Triggered on {host:a}] ` and `Resolved in 8m 4s: `."""
+
+
+class Title(NamedTuple):
+    """The parts of an alert's title. `name` is the same whether the alert is firing or resolved.
+
+    Attributes:
+        scope: The tags of the group that a Datadog monitor reports on.
+    """
+
+    name: str
+    status: str = ""
+    priority: str = ""
+    scope: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,3 +180,11 @@ def _severities(found: Mapping[str, tuple[str, str]], title: Title) -> Iterator[
     stated = list(_among(found, ("priority", "urgency", "level", *severity_words().labels)))
     yield from ((name, text) for name, text in stated if severity_of(text))
     yield from ((name, text) for name, text in stated if first_severity([text]))
+
+
+def read_title(title: str) -> Title:
+    """Split a title into its name and prefix. A title that does not begin with a status is left intact."""
+    prefix = _PREFIX.match(title)
+    if prefix is None or not status_of(status := prefix["bracketed"] or prefix["word"]):
+        return Title(title)
+    return Title(title[prefix.end() :], status, prefix["priority"] or "", prefix["scope"] or "")

@@ -16,11 +16,9 @@ class SnsOverHttps:
     """Calls SNS without following redirects, so that only validated URLs are contacted."""
 
     async def certificate(self, url: str) -> bytes:
-        """See the Sns protocol."""
         return await self._get(url)
 
     async def confirm(self, url: str) -> None:
-        """See the Sns protocol."""
         await self._get(url)
 
     async def _get(self, url: str) -> bytes:

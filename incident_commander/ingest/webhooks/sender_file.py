@@ -178,7 +178,6 @@ class Sender(Value):
 
     @property
     def file(self) -> TomlFile:
-        """The file that describes the sender."""
         return self._file
 
 

@@ -45,7 +45,6 @@ class SeverityWords(WordTable[_Meaning]):
 
 @cache
 def severity_words() -> SeverityWords:
-    """Load and validate the words in `severity.toml`."""
     return load_toml(_FILE, SeverityWords)
 
 

@@ -31,7 +31,6 @@ _COMPOUND = re.compile(
 
 @cache
 def status_words() -> WordTable[StatedStatus]:
-    """Load and validate the words in `status.toml`."""
     return WordTable[StatedStatus].model_validate(read_toml(_FILE))
 
 
