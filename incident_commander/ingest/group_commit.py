@@ -30,13 +30,6 @@ GATHERING_SECONDS = 0.016
 its time committing.
 """
 
-ARRIVING_ALERTS, ARRIVING_SECONDS, LONGEST_ARRIVING_SECONDS = 3, 0.002, 0.03
-"""The limits on how long a transaction waits for more alerts before it starts.
-
-The transaction keeps waiting while at least `ARRIVING_ALERTS` alerts arrive every `ARRIVING_SECONDS`. The total wait is
-limited to `LONGEST_ARRIVING_SECONDS`. Waiting helps because senders often send again as soon as they get a response.
-"""
-
 STRETCH_SECONDS = 0.01
 """How long alert processing runs before it yields to other tasks on the event loop."""
 
@@ -109,9 +102,9 @@ class GroupCommit:
                 begun, batch = time.monotonic(), []
                 await self._write(batch)
                 self._written.extend([time.monotonic()] * len(batch))
-                requests = len({delivery.request for delivery in batch})
-                if requests > 1 or self._backlog:
-                    await self._gather(len(self._backlog) + requests, begun + GATHERING_SECONDS)
+                has_several_senders = self._backlog or len({delivery.request for delivery in batch}) > 1
+                if has_several_senders and len(self._backlog) < ALERTS_PER_TRANSACTION:
+                    await asyncio.sleep(begun + GATHERING_SECONDS - time.monotonic())
         except BaseException:
             for delivery in (*batch, *self._backlog.take(len(self._backlog))):
                 delivery.request.done.cancel()
@@ -123,20 +116,6 @@ class GroupCommit:
     def _forget(self) -> None:
         self._previous = None
         self._matches.clear()
-
-    async def _gather(self, expected: int, earliest: float) -> None:
-        """Wait for more alerts until the time `earliest`.
-
-        Then keep waiting while alerts arrive, until `expected` alerts are queued.
-        """
-        if len(self._backlog) >= ALERTS_PER_TRANSACTION:
-            return
-        await asyncio.sleep(max(0.0, earliest - time.monotonic()))
-        latest = time.monotonic() + LONGEST_ARRIVING_SECONDS
-        while (before := len(self._backlog)) < min(expected, ALERTS_PER_TRANSACTION) and time.monotonic() < latest:
-            await asyncio.sleep(ARRIVING_SECONDS)
-            if before and len(self._backlog) < before + ARRIVING_ALERTS:  # the first may take longer
-                return
 
     async def _write(self, batch: list[Delivery]) -> None:
         """Write a batch in one transaction.

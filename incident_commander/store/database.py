@@ -5,10 +5,8 @@ import logging
 import math
 import secrets
 import time
-from collections import deque
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
@@ -61,12 +59,6 @@ from .write_lock import WriteLock
 READERS, URGENT_READERS = 12, 3
 """The maximum numbers of ordinary and urgent read connections per process. One more connection is used for writing."""
 
-COMMITS_REMEMBERED = 64
-"""The number of recent commits that are tracked so that a writer can reuse data from its previous transaction.
-
-If more commits than this have happened since that transaction, the writer must read the data again.
-"""
-
 Listener = Callable[[frozenset[IncidentId]], None]
 _log = logging.getLogger(__name__)
 _UNAVAILABLE = (OperationalError, InterfaceError, InternalError, TimeoutError, LedgerBroken)
@@ -86,29 +78,15 @@ class SchemaMissing(Exception):
     """The database schema is missing or outdated. The message says how to migrate."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class _Commit:
-    """The changes that one transaction made.
-
-    `regrouped` is true if it changed alerts or grouping keys, or if it opened, ended or reopened an incident.
-    """
-
-    touched: frozenset[IncidentId]
-    events: int
-    regrouped: bool
-
-
 class Unit:
     """A unit of work: one transaction, with all the repositories that use it."""
 
     def __init__(self, session: AsyncSession, key: LedgerKey, now: Callable[[], datetime] = utc_now) -> None:
         self._session, self._key, self._now = session, key, now
         self._touched: set[IncidentId] = set()
-        self._alerts_changed = False
-        self._commit: _Commit | None = None
         self.ledger = Ledger(session, key, self._touched.add, self._now)
         self.incidents = Incidents(session, self._touched.add, self.flush)
-        self.alerts = Alerts(session, self._touch_alerts, self.flush)
+        self.alerts = Alerts(session, self._touched.add, self.flush)
         self.incident_list = IncidentList(session)
         self.matches = Matches(session)
         self.backlog = Backlog(session)
@@ -130,22 +108,16 @@ class Unit:
         self.heartbeats = Heartbeats(session)
         self.grouping_decisions = GroupingDecisions(session)
 
-    async def resumed(self, since: Sequence[_Commit]) -> "Unit":
-        """Return the unit for this session's next transaction.
-
-        This unit is reused unless another process has appended events.
-
-        Args:
-            since: The commits that this process has made in the meantime.
-        """
+    async def resumed(self) -> "Unit":
+        """Return the unit for this session's next transaction: this one, unless another process has appended events."""
         ledger, self.ledger = self.ledger, Ledger(self._session, self._key, self._touched.add, self._now)
-        if not await self.ledger.continues(ledger, sum(commit.events for commit in since)):
+        if not await self.ledger.continues(ledger):
             self._session.expunge_all()
             return Unit(self._session, self._key, self._now)
         self._touched.clear()
-        self.incidents.forget(incident_id for commit in since for incident_id in commit.touched)
+        self.incidents.forget_titles()
         # An alert that is sent again changes without an event.
-        self.alerts = Alerts(self._session, self._touch_alerts, self.flush)
+        self.alerts = Alerts(self._session, self._touched.add, self.flush)
         return self
 
     async def flush(self) -> None:
@@ -159,15 +131,6 @@ class Unit:
     def touched(self) -> frozenset[IncidentId]:
         """The incidents that this transaction has changed so far."""
         return frozenset(self._touched)
-
-    def _touch_alerts(self, incident_id: IncidentId) -> None:
-        self._alerts_changed = True
-        self._touched.add(incident_id)
-
-    def _committed(self) -> _Commit:
-        regrouped = self._alerts_changed or self.ties.changed or self.incidents.opened_or_ended
-        self._commit = _Commit(self.touched, len(self.ledger.written), regrouped)
-        return self._commit
 
 
 class _Engines(NamedTuple):
@@ -205,7 +168,7 @@ class Database:
         self._engines: _Engines | None = None
         self._key: LedgerKey | None = None
         self._writing = WriteLock()
-        self._commits: deque[_Commit] = deque(maxlen=COMMITS_REMEMBERED)
+        self._last_committed: Unit | None = None
         self._listeners: list[Listener] = []
 
     async def open(self) -> None:
@@ -235,7 +198,7 @@ class Database:
     async def close(self) -> None:
         """Close all connections. It is safe to call this more than once."""
         engines, self._engines = self._engines, None
-        self._commits.clear()
+        self._last_committed = None
         if engines is not None:
             await engines.dispose()
 
@@ -247,19 +210,19 @@ class Database:
 
         Args:
             after: The caller's previous transaction. The incidents, grouping keys and senders that it read are reused,
-                unless they may have changed since.
+                unless another transaction has written since.
             urgent: Whether to take priority over this process's ordinary writers. Use it for pages and critical alerts.
         """
         engines, key = self._opened()
         async with self._writing.held(urgent=urgent):
-            since = self._harmless_commits_since(after) if after else None
-            last = None if since is None else after
+            last = after if after and after is self._last_committed and not after.ties.depend_on_alerts else None
+            self._last_committed = None
             session = last._session if last else AsyncSession(engines.writing, expire_on_commit=False)
             try:
                 # A rollback or a new connection, which may follow a failover, forgets which words are indexed.
                 kept = (await session.connection(execution_options={WRITES: True})).info
                 session.info[IndexedWords] = kept.pop(IndexedWords, None) or IndexedWords()
-                unit = await last.resumed(since or ()) if last else Unit(session, key, self.now)
+                unit = await last.resumed() if last else Unit(session, key, self.now)
                 yield unit
                 await unit.flush()
                 await unit.ledger.sign_head()
@@ -270,11 +233,11 @@ class Database:
                     self.failed_at = time.monotonic()
                 await asyncio.shield(session.close())
                 raise
-            self._commits.append(commit := unit._committed())
+            self._last_committed, touched = unit, unit.touched
             self.committed_at = time.monotonic()
             if self._announced + 1 in unit.ledger.written:
                 self._announced = unit.ledger.written[-1]
-        self._tell(commit.touched)
+        self._tell(touched)
 
     @asynccontextmanager
     async def read(self, *, urgent: bool = False) -> AsyncIterator[Unit]:
@@ -349,17 +312,6 @@ class Database:
                 self._listeners.remove(listener)
 
         return unsubscribe
-
-    def _harmless_commits_since(self, unit: Unit) -> list[_Commit] | None:
-        """Return the commits that this process has made since `unit` was committed.
-
-        Return None if the data that `unit` has cached cannot be reused.
-        """
-        own, unit._commit = unit._commit, None  # it is set again only if the next transaction succeeds
-        if own is None or own not in self._commits or unit.ties.depend_on_alerts:
-            return None
-        since = list(self._commits)[self._commits.index(own) + 1 :]
-        return None if any(commit.regrouped for commit in since) else since
 
     def _opened(self) -> tuple[_Engines, LedgerKey]:
         if self._engines is None or self._key is None:
