@@ -263,10 +263,11 @@ def read_time(value: JsonValue, field: str) -> datetime:
 def _time(value: JsonValue) -> datetime:
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         raise TypeError(value)
-    return _written_time(value.strip()) if isinstance(value, str) else _since_epoch(float(value))
+    if not isinstance(value, str):
+        return _since_epoch(float(value))
+    return (_recent_time if len(value) <= _LONGEST_CACHED_TIME else _written_time)(value.strip())
 
 
-@lru_cache(maxsize=64)
 def _written_time(text: str) -> datetime:
     if _EPOCH.fullmatch(text):
         return _since_epoch(float(text))
@@ -277,6 +278,9 @@ def _written_time(text: str) -> datetime:
         return datetime.fromisoformat(text.upper())
     except ValueError:
         return parsedate_to_datetime(text)
+
+
+_recent_time, _LONGEST_CACHED_TIME = lru_cache(maxsize=64)(_written_time), 64
 
 
 def _since_epoch(number: float) -> datetime:

@@ -1,7 +1,9 @@
 """Requests that arrive together share a transaction, and none of them suffers by another."""
 
 import asyncio
+import sqlite3
 from collections.abc import AsyncIterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -37,6 +39,17 @@ async def test_requests_that_arrive_together_share_a_transaction(database: Datab
     taken = await asyncio.gather(*(intake.accept([alert(instance=f"i{number}")]) for number in range(60)))
     assert sum(outcome.became == "grouped" for acceptance in taken for outcome in acceptance.outcomes) == 59
     assert len(commits) <= 3
+
+
+async def test_a_batch_is_stored_in_the_same_form_as_single_alerts(database: Database) -> None:
+    intake, alerts = _intake(database), [alert(instance=f"i{number}") for number in range(202)]
+    await intake.accept(alerts[:1])
+    await intake.accept(alerts[1:])
+    async with database.read() as unit:
+        assert [each.alert.labels for each in await unit.alerts.recent(999)] == [each.labels for each in alerts[::-1]]
+        assert (await unit.ledger.verify()).valid
+    with closing(sqlite3.connect(database.file)) as connection:
+        assert connection.execute("SELECT count(DISTINCT starts_at) FROM alerts").fetchone() == (1,)
 
 
 async def test_an_alert_that_cannot_be_stored_fails_alone(database: Database) -> None:
