@@ -25,7 +25,7 @@ DRIVER = "sqlite+inline"
 SCANS = "incident_commander_scans"
 """The execution option that marks a query that might scan thousands of rows before returning a result."""
 
-_ROWS_PER_INSERT = 200
+_ROWS_PER_INSERT = 500
 """The most rows in one INSERT, which keeps it far below SQLite's limit of 32,766 parameters."""
 
 _MOST_INLINE_PARAMETERS = 600
