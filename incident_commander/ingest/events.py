@@ -100,7 +100,6 @@ class AlertEvents:
         self.append(alert_key(incident_id, kind, alert, doors), kind, incident_id, payload)
 
     def reopened(self, incident: Incident, cause: Alert, reason: str) -> None:
-        """Record that an ended incident was reopened."""
         payload: JsonObject = {
             "from": incident.status,
             "to": "open",
@@ -134,7 +133,8 @@ class AlertEvents:
             payload={},
         )
         # Validating the payload would take a tenth of an alert's time, and the ledger refuses what is not JSON.
-        self._unit.ledger.queue(event.model_copy(update={"payload": payload}))
+        event.payload.update(payload)
+        self._unit.ledger.queue(event)
 
 
 def alert_key(incident_id: IncidentId, kind: EventKind, alert: Alert, doors: tuple[EndpointReport, ...]) -> str:

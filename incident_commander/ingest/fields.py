@@ -9,6 +9,7 @@ import json
 import re
 from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
+from functools import lru_cache
 
 from pydantic import JsonValue
 
@@ -262,9 +263,14 @@ def read_time(value: JsonValue, field: str) -> datetime:
 def _time(value: JsonValue) -> datetime:
     if isinstance(value, bool) or not isinstance(value, str | int | float):
         raise TypeError(value)
-    text = str(value).strip()
-    if not isinstance(value, str) or _EPOCH.fullmatch(text):
+    if not isinstance(value, str):
         return _since_epoch(float(value))
+    return (_recent_time if len(value) <= _LONGEST_CACHED_TIME else _written_time)(value.strip())
+
+
+def _written_time(text: str) -> datetime:
+    if _EPOCH.fullmatch(text):
+        return _since_epoch(float(text))
     if printed := _PRINTED_TIME.fullmatch(text):
         offset = "Z" if printed[3].isalpha() else printed[3]
         return datetime.fromisoformat(f"{printed[1]}T{printed[2]}{offset}")
@@ -272,6 +278,9 @@ def _time(value: JsonValue) -> datetime:
         return datetime.fromisoformat(text.upper())
     except ValueError:
         return parsedate_to_datetime(text)
+
+
+_recent_time, _LONGEST_CACHED_TIME = lru_cache(maxsize=64)(_written_time), 64
 
 
 def _since_epoch(number: float) -> datetime:

@@ -15,11 +15,11 @@ from ..store import Database, Unit, is_unavailable
 from .backlog import Backlog, Delivery, Request
 from .events import Context
 from .grouping import RuleMatches
-from .placement import Outcome, Placement
+from .placement import AlertOutcome, Placement
 from .regrouping import split_left_over
 from .relations import Subject
 
-ALERTS_PER_TRANSACTION = 100
+ALERTS_PER_TRANSACTION = 200
 """The maximum batch size.
 
 Larger batches would delay critical alerts and notifications, and smaller batches would need more commits.
@@ -28,13 +28,6 @@ Larger batches would delay critical alerts and notifications, and smaller batche
 GATHERING_SECONDS = 0.016
 """The minimum interval between transactions while several senders are waiting. Without it, the server would spend all
 its time committing.
-"""
-
-ARRIVING_ALERTS, ARRIVING_SECONDS, LONGEST_ARRIVING_SECONDS = 3, 0.002, 0.03
-"""The limits on how long a transaction waits for more alerts before it starts.
-
-The transaction keeps waiting while at least `ARRIVING_ALERTS` alerts arrive every `ARRIVING_SECONDS`. The total wait is
-limited to `LONGEST_ARRIVING_SECONDS`. Waiting helps because senders often send again as soon as they get a response.
 """
 
 STRETCH_SECONDS = 0.01
@@ -83,7 +76,7 @@ class GroupCommit:
     def _has_written(self, alerts: int, seconds: float) -> bool:
         return len(self._written) >= alerts and time.monotonic() - self._written[-alerts] < seconds
 
-    async def take(self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, Context]) -> tuple[Outcome, ...]:
+    async def take(self, alerts: Sequence[Alert], contexts: Mapping[RunId | None, Context]) -> tuple[AlertOutcome, ...]:
         """Store alerts and group them into incidents, and return their outcomes once they are committed.
 
         An alert that cannot be stored has the outcome `failed`, which does not affect the other alerts.
@@ -109,9 +102,9 @@ class GroupCommit:
                 begun, batch = time.monotonic(), []
                 await self._write(batch)
                 self._written.extend([time.monotonic()] * len(batch))
-                requests = len({delivery.request for delivery in batch})
-                if requests > 1 or self._backlog:
-                    await self._gather(len(self._backlog) + requests, begun + GATHERING_SECONDS)
+                has_several_senders = self._backlog or len({delivery.request for delivery in batch}) > 1
+                if has_several_senders and len(self._backlog) < ALERTS_PER_TRANSACTION:
+                    await asyncio.sleep(begun + GATHERING_SECONDS - time.monotonic())
         except BaseException:
             for delivery in (*batch, *self._backlog.take(len(self._backlog))):
                 delivery.request.done.cancel()
@@ -123,20 +116,6 @@ class GroupCommit:
     def _forget(self) -> None:
         self._previous = None
         self._matches.clear()
-
-    async def _gather(self, expected: int, earliest: float) -> None:
-        """Wait for more alerts until the time `earliest`.
-
-        Then keep waiting while alerts arrive, until `expected` alerts are queued.
-        """
-        if len(self._backlog) >= ALERTS_PER_TRANSACTION:
-            return
-        await asyncio.sleep(max(0.0, earliest - time.monotonic()))
-        latest = time.monotonic() + LONGEST_ARRIVING_SECONDS
-        while (before := len(self._backlog)) < min(expected, ALERTS_PER_TRANSACTION) and time.monotonic() < latest:
-            await asyncio.sleep(ARRIVING_SECONDS)
-            if before and len(self._backlog) < before + ARRIVING_ALERTS:  # the first may take longer
-                return
 
     async def _write(self, batch: list[Delivery]) -> None:
         """Write a batch in one transaction.
@@ -179,7 +158,9 @@ class GroupCommit:
             batch[0].settle(_failed(batch[0].alert, error))
 
 
-async def _place(unit: Unit, batch: Sequence[Delivery], matches: Mapping[RunId | None, RuleMatches]) -> list[Outcome]:
+async def _place(
+    unit: Unit, batch: Sequence[Delivery], matches: Mapping[RunId | None, RuleMatches]
+) -> list[AlertOutcome]:
     stretch = _Stretch()
     placements: dict[RunId | None, Placement] = {}
     read: list[tuple[Placement, Subject]] = []
@@ -200,7 +181,7 @@ async def _place(unit: Unit, batch: Sequence[Delivery], matches: Mapping[RunId |
     return outcomes
 
 
-async def _split_left_over(unit: Unit, batch: Sequence[Delivery], outcomes: Sequence[Outcome]) -> bool:
+async def _split_left_over(unit: Unit, batch: Sequence[Delivery], outcomes: Sequence[AlertOutcome]) -> bool:
     """Move old alerts out of a manually merged incident into a separate one, if no other alerts are still firing.
 
     This runs in the transaction that resolves the other alerts, so that nobody is notified of the intermediate state.
@@ -222,7 +203,7 @@ class _Stretch:
             self._began = time.monotonic()
 
 
-def _failed(alert: Alert, error: Exception) -> Outcome:
+def _failed(alert: Alert, error: Exception) -> AlertOutcome:
     _log.error("alert=<%s> | it could not be stored", alert.fingerprint, exc_info=error)
     reason = f"it could not be stored ({type(error).__name__}); the server's log has the details"
-    return Outcome(fingerprint=alert.fingerprint, incident_id=None, became="failed", reason=reason)
+    return AlertOutcome(fingerprint=alert.fingerprint, incident_id=None, became="failed", reason=reason)
