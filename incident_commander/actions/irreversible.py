@@ -11,24 +11,16 @@ from .authority import IRREVERSIBLE
 from .catalogue import Catalogue, OutOfBounds
 
 
-def by_catalogue(action: Action) -> bool:
-    """Return False for every action.
-
-    Pass this function as `stays` to `PersonForIrreversible` if only the catalogue determines which actions can be
-    undone.
-    """
-    return False
-
-
 class PersonForIrreversible:
     """A Policy that changes "allow" to "needs approval" for irreversible actions, regardless of the policy file.
 
     Args:
         stays: A function that returns whether an action is irreversible in this environment, even though the catalogue
             defines an undo for it. It raises ActionFailed if the action cannot be run in this environment at all.
+            By default, only the catalogue decides.
     """
 
-    def __init__(self, policy: Policy, catalogue: Catalogue, stays: Callable[[Action], bool] = by_catalogue) -> None:
+    def __init__(self, policy: Policy, catalogue: Catalogue, stays: Callable[[Action], bool] = lambda _: False) -> None:
         self._policy = policy
         self._catalogue = catalogue
         self._stays = stays

@@ -58,6 +58,11 @@ class Progress(Value):
     state: Literal["untouched", "working", "done", "failed", "drifted"]
     detail: str
 
+    @classmethod
+    def of(cls, start: object, goal: object, now: object, detail: str) -> "Progress":
+        """Return the progress of a value that changes in one step."""
+        return cls(state="done" if now == goal else "untouched" if now == start else "drifted", detail=detail)
+
 
 class Running(Protocol):
     """An operation whose goal has been computed. States are passed as JSON."""

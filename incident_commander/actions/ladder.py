@@ -55,7 +55,7 @@ class Ladder:
             return None
         after = before.agreed(rules, highest_level(action, self._catalogue))
         cause: Cause = "agreed" if after.level == before.level else "promoted"
-        return await self._record_once(unit, incident, f"{plan}", action, cause, before, after, by, reason)
+        return await self._record_once(unit, incident, plan, action, cause, before, after, by, reason)
 
     async def disagreed(
         self, unit: Unit, incident: Incident, plan: Digest, action: ActionName, by: str, reason: str
@@ -66,7 +66,7 @@ class Ladder:
         """
         before = await self.standing(unit, action, incident.traits.world)
         return await self._record_once(
-            unit, incident, f"{plan}", action, "disagreed", before, before.disagreed(), by, reason
+            unit, incident, plan, action, "disagreed", before, before.disagreed(), by, reason
         )
 
     async def failed(

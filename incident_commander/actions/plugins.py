@@ -135,8 +135,7 @@ class _Task:
         return await self._ask(lambda action: checked_state(self.controller.goal(action, checked_state(start))))
 
     def judged(self, start: JsonObject, goal: JsonObject, now: JsonObject) -> Progress:
-        detail = f"the state is {_shown(now)}"
-        return Progress(state="done" if now == goal else "untouched" if now == start else "drifted", detail=detail)
+        return Progress.of(start, goal, now, f"the state is {_shown(now)}")
 
     async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str:
         await self._ask(lambda action: self.controller.apply(action, checked_state(goal), token))

@@ -98,18 +98,16 @@ class StoredRegister:
 
     @asynccontextmanager
     async def reading(self) -> AsyncIterator[Entry]:
-        """See Register."""
         async with self._database.read() as unit:
             yield _StoredEntry(unit, self._ladder)
 
     @asynccontextmanager
     async def writing(self) -> AsyncIterator[Entry]:
-        """See Register. Write transactions are serialised across all processes that use the database."""
+        """Write transactions are serialised across all processes that use the database."""
         async with self._database.write() as unit:
             yield _StoredEntry(unit, self._ladder)
 
     async def forget(self, key: str) -> None:
-        """See Register."""
         async with self._database.write() as unit:
             await unit.passages.forget(key)
 

@@ -22,10 +22,11 @@ from botocore.exceptions import (  # type: ignore[import-untyped]
 )
 from botocore.parsers import ResponseParserError  # type: ignore[import-untyped]
 from botocore.session import get_session  # type: ignore[import-untyped]
-from pydantic import BaseModel, Field, ValidationError
+from pydantic import BaseModel, ValidationError
 
 from ..domain.base import Value
 from .account import Account
+from .answers import AwsResponse, Pascal
 from .errors import Throttled, translate
 from .streams import make_writable, refuse_part, whole
 
@@ -140,7 +141,7 @@ class Aws:
                 if attempts >= self._limits.writes:
                     raise
             else:
-                return _Answered.model_validate(answer).metadata.request_id
+                return AwsResponse.model_validate(answer).metadata.request_id
             await asyncio.sleep(pause)
             pause *= 2
             attempts += 1
@@ -307,17 +308,9 @@ def _parsed(ask: Callable[[], Parameters]) -> Parameters:
         raise ResponseParserError(f"{type(error).__name__}: {error}") from error
 
 
-class _Caller(BaseModel):
-    account: str = Field(alias="Account")
-    arn: str = Field(alias="Arn")
-
-
-class _Metadata(BaseModel):
-    request_id: str = Field(default="", alias="RequestId")
-
-
-class _Answered(BaseModel):
-    metadata: _Metadata = Field(default=_Metadata(), alias="ResponseMetadata")
+class _Caller(Pascal):
+    account: str
+    arn: str
 
 
 class _Pages(Protocol):

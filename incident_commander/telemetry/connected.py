@@ -42,13 +42,34 @@ def connected_sources(settings: Settings, changes: ChangesPort, earlier: Earlier
 
 def add_prometheus(sources: Sources, settings: Settings) -> Sources:
     """Add Prometheus, if it is configured."""
-    new = (_prometheus(settings),) if settings.prometheus_url else ()
+    if not settings.prometheus_url:
+        return sources
+    at = PrometheusAt(
+        url=settings.prometheus_url,
+        token=_revealed(settings.prometheus_token),
+        basic_auth=_revealed(settings.prometheus_basic_auth),
+        headers=_headers(settings.prometheus_headers),
+        match=settings.prometheus_match,
+        queries=settings.prometheus_queries,
+        sigv4=settings.prometheus_sigv4,
+    )
+    new = (PrometheusSource(at),)
     return sources.followed_by(Sources(every=new, metrics=new, topology=new))
 
 
 def add_loki(sources: Sources, settings: Settings) -> Sources:
     """Add Loki, if it is configured."""
-    new = (_loki(settings),) if settings.loki_url else ()
+    if not settings.loki_url:
+        return sources
+    at = LokiAt(
+        url=settings.loki_url,
+        token=_revealed(settings.loki_token),
+        basic_auth=_revealed(settings.loki_basic_auth),
+        tenant=settings.loki_tenant,
+        match=settings.loki_match,
+        queries=settings.prometheus_queries,
+    )
+    new = (LokiSource(at),)
     return sources.followed_by(Sources(every=new, logs=new))
 
 
@@ -60,13 +81,31 @@ def add_traces(sources: Sources, settings: Settings) -> Sources:
 
 def add_datadog(sources: Sources, settings: Settings) -> Sources:
     """Add Datadog, if it is configured."""
-    new = (_datadog(settings),) if settings.datadog_api_key or settings.datadog_app_key else ()
+    if not (settings.datadog_api_key or settings.datadog_app_key):
+        return sources
+    at = DatadogAt(
+        api_key=_revealed(settings.datadog_api_key),
+        app_key=_revealed(settings.datadog_app_key),
+        site=settings.datadog_site,
+        url=settings.datadog_url,
+        env=settings.datadog_env,
+        metrics=settings.datadog_metrics,
+    )
+    new = (DatadogSource(at),)
     return sources.followed_by(Sources(every=new, metrics=new, logs=new))
 
 
 def add_opensearch(sources: Sources, settings: Settings) -> Sources:
     """Add OpenSearch or Elasticsearch, if it is configured."""
-    new = (_opensearch(settings),) if settings.opensearch_url else ()
+    if not settings.opensearch_url:
+        return sources
+    at = OpenSearchAt(
+        url=settings.opensearch_url,
+        index=settings.opensearch_index,
+        basic_auth=_revealed(settings.opensearch_basic_auth),
+        api_key=_revealed(settings.opensearch_api_key),
+    )
+    new = (OpenSearchSource(at),)
     return sources.followed_by(Sources(every=new, logs=new))
 
 
@@ -78,33 +117,6 @@ def add_topology_file(sources: Sources, settings: Settings) -> Sources:
     has_logs = any(facts.logs or facts.journal for facts in file.services.values())
     logs = (LogFilesSource(file.services, file.folder),) if has_logs else ()
     return sources.followed_by(Sources(every=(file, *logs), topology=(file,), logs=logs))
-
-
-def _prometheus(settings: Settings) -> PrometheusSource:
-    return PrometheusSource(
-        PrometheusAt(
-            url=settings.prometheus_url,
-            token=_revealed(settings.prometheus_token),
-            basic_auth=_revealed(settings.prometheus_basic_auth),
-            headers=_headers(settings.prometheus_headers),
-            match=settings.prometheus_match,
-            queries=settings.prometheus_queries,
-            sigv4=settings.prometheus_sigv4,
-        )
-    )
-
-
-def _loki(settings: Settings) -> LokiSource:
-    return LokiSource(
-        LokiAt(
-            url=settings.loki_url,
-            token=_revealed(settings.loki_token),
-            basic_auth=_revealed(settings.loki_basic_auth),
-            tenant=settings.loki_tenant,
-            match=settings.loki_match,
-            queries=settings.prometheus_queries,
-        )
-    )
 
 
 def _traces(settings: Settings) -> tuple[TracesSource, ...]:
@@ -122,30 +134,6 @@ def _traces(settings: Settings) -> tuple[TracesSource, ...]:
         headers=_headers(settings.jaeger_headers),
     )
     return (*((tempo_source(tempo),) if tempo.url else ()), *((jaeger_source(jaeger),) if jaeger.url else ()))
-
-
-def _datadog(settings: Settings) -> DatadogSource:
-    return DatadogSource(
-        DatadogAt(
-            api_key=_revealed(settings.datadog_api_key),
-            app_key=_revealed(settings.datadog_app_key),
-            site=settings.datadog_site,
-            url=settings.datadog_url,
-            env=settings.datadog_env,
-            metrics=settings.datadog_metrics,
-        )
-    )
-
-
-def _opensearch(settings: Settings) -> OpenSearchSource:
-    return OpenSearchSource(
-        OpenSearchAt(
-            url=settings.opensearch_url,
-            index=settings.opensearch_index,
-            basic_auth=_revealed(settings.opensearch_basic_auth),
-            api_key=_revealed(settings.opensearch_api_key),
-        )
-    )
 
 
 def _deploy_diffs(settings: Settings, earlier: EarlierDeploys | None) -> DeployDiffs:

@@ -1,11 +1,12 @@
 """Defines the health state that every telemetry source reports to `doctor` and /health."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Literal, Protocol
 
-from ..domain.telemetry import Gap
+from ..domain.telemetry import Gap, Signal
+from ..domain.texts.messages import some_of
 
 State = Literal["ok", "degraded", "down", "off"]
 NOT_ASKED = "not asked yet"
@@ -59,18 +60,33 @@ def told(gaps: Sequence[Gap]) -> str:
     return "; also, ".join(f"{gap.reason}; {gap.remedy}" for gap in gaps[:3])
 
 
+def metric_gaps(failures: Iterable[tuple[str, str, str]]) -> Iterator[Gap]:
+    """Turn (metric, reason, remedy) triples into one gap for each reason, listing the affected metrics."""
+    metrics: dict[tuple[str, str], list[str]] = {}
+    for metric, reason, remedy in failures:
+        metrics.setdefault((reason, remedy), []).append(metric)
+    for (reason, remedy), names in metrics.items():
+        yield Gap(signal="metrics", reason=f"{some_of(list(dict.fromkeys(names)), 3)}: {reason}", remedy=remedy)
+
+
 class LastSeen:
     """Stores the state of a source after its last use."""
 
     def __init__(self, name: str, *, is_file: bool = False) -> None:
-        self._state = SourceState(name, "ok", NOT_ASKED, is_file)
-
-    @property
-    def state(self) -> SourceState:
-        return self._state
+        self.state = SourceState(name, "ok", NOT_ASKED, is_file)
+        self.gaps: dict[Signal, Sequence[Gap]] = {}
 
     def note(self, state: State, detail: str) -> SourceState:
         """Store and return the current state."""
         at = datetime.now(UTC)
-        self._state = replace(self._state, state=state, detail=f"{detail} (at {at:%H:%M:%S} UTC)")
-        return self._state
+        self.state = replace(self.state, state=state, detail=f"{detail} (at {at:%H:%M:%S} UTC)")
+        return self.state
+
+    def note_gaps(self, signal: Signal, gaps: Sequence[Gap], if_missing: State = "degraded") -> None:
+        """Store the gaps of a signal's latest read, and derive the state from those of all signals."""
+        self.gaps[signal] = gaps
+        if missing := [gap for each in self.gaps.values() for gap in each]:
+            more = f", and {len(missing) - 1} more" if len(missing) > 1 else ""
+            self.note(if_missing, f"{missing[0].reason}; {missing[0].remedy}{more}")
+        else:
+            self.note("ok", f"read: {', '.join(self.gaps)}")

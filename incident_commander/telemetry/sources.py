@@ -89,18 +89,21 @@ class Sources:
             policy,
             self.diffs.added_to(changes) if self.diffs is not None and changes is not None else changes,
             metrics=MergedMetrics(self.metrics) if self.metrics else None,
-            details=tuple(source for source in self.every if isinstance(source, DetailsPort)),
             logs=MergedLogs(self.logs) if self.logs else None,
             traces=MergedTraces(self.traces) if self.traces else None,
             topology=topology,
-            clusters=self.clusters,
-            queries=tuple(source for source in self.every if isinstance(source, QueryPort)),
             clock=clock,
             # AWS recognises its own alarms exactly, so it comes before Prometheus, which goes by an alert's name.
             rules=tuple(source for source in reversed(self.every) if isinstance(source, AlertRulesPort)),
         )
-        capacities = tuple(source for source in self.every if isinstance(source, CapacityPort))
-        environment = replace(environment, accounts=self.aws, capacities=capacities)
+        environment = replace(
+            environment,
+            accounts=self.aws,
+            clusters=self.clusters,
+            details=tuple(source for source in self.every if isinstance(source, DetailsPort)),
+            queries=tuple(source for source in self.every if isinstance(source, QueryPort)),
+            capacities=tuple(source for source in self.every if isinstance(source, CapacityPort)),
+        )
         knows_names = topology is not None and any(isinstance(source, NamesPort) for source in self.topology)
         return under_main_names(environment, topology) if topology and knows_names else environment
 

@@ -121,7 +121,8 @@ class TopologyFile:
 
     def __init__(self, path: Path) -> None:
         self._last = LastSeen(f"topology file {path.name}", is_file=True)
-        written = _read(path)
+        file = TomlFile.read(path, TopologyFileError, setting="IC_TOPOLOGY_FILE", docs="docs/integrations/telemetry.md")
+        written = file.validated(_Written)
         self.folder = path.absolute().parent
         self.services = written.services
         self.stated = stated = written.topology(self._last.state.name)
@@ -147,11 +148,6 @@ class TopologyFile:
 
     async def close(self) -> None:
         """Do nothing, because there are no connections to close."""
-
-
-def _read(path: Path) -> _Written:
-    file = TomlFile.read(path, TopologyFileError, setting="IC_TOPOLOGY_FILE", docs="docs/integrations/telemetry.md")
-    return file.validated(_Written)
 
 
 def _calls(entries: Iterable[str]) -> tuple[tuple[ServiceName, ServiceName], ...]:

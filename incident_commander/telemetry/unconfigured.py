@@ -13,14 +13,11 @@ from ..domain.ports import (
     AlertRulesPort,
     ChangesPort,
     Clock,
-    ClusterPort,
-    DetailsPort,
     Environment,
     LogsPort,
     MetricsPort,
     NotConfigured,
     Policy,
-    QueryPort,
     TopologyPort,
     TracesPort,
 )
@@ -38,7 +35,6 @@ class WallClock:
 
     @property
     def kind(self) -> ClockKind:
-        """The kind of clock, which is always `wall`."""
         return "wall"
 
     async def now(self) -> datetime:
@@ -67,31 +63,24 @@ class NoTelemetry:
         self._remedy = remedy
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
-        """Raise NotConfigured, because there is no source of metrics."""
         raise self._unavailable("metrics")
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
-        """Raise NotConfigured, because there is no source of logs."""
         raise self._unavailable("logs")
 
     async def traces(self, window: Window) -> tuple[Span, ...]:
-        """Raise NotConfigured, because there is no source of traces."""
         raise self._unavailable("traces")
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
-        """Raise NotConfigured, because there is no source of changes."""
         raise self._unavailable("changes")
 
     async def topology(self) -> Topology:
-        """Raise NotConfigured, because there is no source of topology."""
         raise self._unavailable("topology")
 
     async def cluster(self) -> tuple[ClusterState, ...]:
-        """Raise NotConfigured, because there is no source of cluster state."""
         raise self._unavailable("cluster")
 
     async def impact(self, window: Window) -> Impact:
-        """Raise NotConfigured, because there is no source of impact data."""
         raise self._unavailable("impact")
 
     def _unavailable(self, signal: Signal) -> NotConfigured:
@@ -110,9 +99,6 @@ def live_environment(
     topology: TopologyPort | None = None,
     clock: Clock | None = None,
     rules: tuple[AlertRulesPort, ...] = (),
-    details: tuple[DetailsPort, ...] = (),
-    clusters: tuple[ClusterPort, ...] = (),
-    queries: tuple[QueryPort, ...] = (),
 ) -> Environment:
     """Return the environment for live incidents, with the given action policy and no executor.
 
@@ -120,9 +106,6 @@ def live_environment(
         changes, metrics, logs, traces, topology: The source of each kind of telemetry, or None if there is none.
         clock: The clock to use, or None for the system clock.
         rules: The sources that provide alert rules.
-        details: The sources that can list all series of a service.
-        clusters: The Kubernetes clusters.
-        queries: The sources that evaluate PromQL.
     """
     nothing = NoTelemetry()
     return Environment(
@@ -138,9 +121,6 @@ def live_environment(
         approver=None,
         stage_seconds={},
         rules=rules,
-        details=details,
-        clusters=clusters,
-        queries=queries,
     )
 
 

@@ -6,6 +6,7 @@ the goal, not merely because the call succeeded. An undo works the same way, wit
 goal.
 """
 
+import math
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
@@ -213,7 +214,6 @@ class Operation(ABC, Generic[R, S, G]):
         return await self.aws.write(call.service, call.operation, call.parameters)
 
     def source(self) -> str:
-        """Return the source of the data, for provenance."""
         return self.aws.source(self.means.call.partition(":")[0])
 
     def longest_wait(self) -> float:
@@ -263,6 +263,11 @@ def number(action: Action, name: str) -> float:
     if value is None or isinstance(value, str):
         raise Impossible(f"{action.name}: {name} = {value!r} is not a number")
     return float(value)
+
+
+def multiplied(value: int, action: Action) -> int:
+    """Return a value times the action's `factor`, rounded up."""
+    return math.ceil(value * number(action, "factor") - 1e-9)
 
 
 def within(what: str, wanted: int, now: int, lowest: int, highest: int) -> int:

@@ -27,6 +27,7 @@ TOLERANCE_SECONDS = 300
 """The maximum difference between a signature's timestamp and the current time."""
 _LONGEST_ANSWER = 65_536
 _TIMEOUT_SECONDS = 20.0
+_STATES = {"unknown": "untouched", "running": "working", "succeeded": "done", "failed": "failed"}
 
 
 def _safe_url(url: str) -> str:
@@ -112,7 +113,6 @@ class RunWebhook:
         return self._resource.wait_seconds
 
     def source(self) -> str:
-        """Return the source of the data, for provenance."""
         return "webhook"
 
     async def observed(self, token: str, goal: JsonObject | None) -> JsonObject:
@@ -136,15 +136,7 @@ class RunWebhook:
         """Convert the webhook's status to a `Progress` value."""
         answer = _WebhookStatus.model_validate(now)
         seen = f"the webhook says {answer.status}: {_shown(answer.detail)}"
-        match answer.status:
-            case "unknown":
-                return Progress(state="untouched", detail=seen)
-            case "running":
-                return Progress(state="working", detail=seen)
-            case "succeeded":
-                return Progress(state="done", detail=seen)
-            case "failed":
-                return Progress(state="failed", detail=seen)
+        return Progress(state=_STATES[answer.status], detail=seen)
 
     async def sent(self, now: JsonObject, goal: JsonObject, token: str) -> str:
         """Post the request."""

@@ -115,7 +115,6 @@ class Operation(ABC, Generic[T]):
         return self.target.kube.cluster.wait_seconds
 
     def source(self) -> str:
-        """Return the source of the data, for provenance."""
         return self.target.kube.source
 
     async def observed(self, token: str, goal: JsonObject | None) -> JsonObject:

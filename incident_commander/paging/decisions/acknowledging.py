@@ -1,10 +1,11 @@
 """Queues an acknowledgement for PagerDuty when someone acknowledges an incident that was triggered there."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from datetime import UTC, datetime
 
 from ...domain.base import IncidentId
 from ...domain.event import EventKind
+from ...domain.incident import Incident
 from ...domain.notification import Delivery, Notification, NotifiedState
 from ...domain.reason_codes import coded_reason
 from ...domain.record import reopens
@@ -37,6 +38,24 @@ async def queue_acknowledgement(database: Database, incident_id: IncidentId, pag
     return due is not None
 
 
+def acknowledgement(
+    incident: Incident, subject: str, line: str, channels: Sequence[str], now: datetime
+) -> Notification:
+    """Return a message that only tells paging services to stop paging."""
+    return Notification(
+        incident_id=incident.id,
+        audience="on_call",
+        severity=incident.severity,
+        urgent=True,
+        acknowledging=True,
+        subject=subject,
+        body=line,
+        line=line,
+        created_at=now,
+        deliveries=tuple(Delivery(channel=name, next_at=now) for name in channels),
+    )
+
+
 async def _due(
     unit: Unit, incident_id: IncidentId, pagers: Collection[str]
 ) -> tuple[Notification, NotifiedState] | None:
@@ -52,17 +71,6 @@ async def _due(
     channels = [name for name in known.channels if name in pagers]
     if not channels or (len(channels) == 1 and coded_reason(last.kind, last.payload).via_pagerduty):
         return None
-    now, line = datetime.now(UTC), f"Acknowledged by {incident.taken_by or last.payload['by']}."
-    notification = Notification(
-        incident_id=incident_id,
-        audience="on_call",
-        severity=incident.severity,
-        urgent=True,
-        acknowledging=True,
-        subject="Acknowledgement for PagerDuty",
-        body=line,
-        line=line,
-        created_at=now,
-        deliveries=tuple(Delivery(channel=name, next_at=now) for name in channels),
-    )
+    line = f"Acknowledged by {incident.taken_by or last.payload['by']}."
+    notification = acknowledgement(incident, "Acknowledgement for PagerDuty", line, channels, datetime.now(UTC))
     return notification, known.updated({"acknowledged": last.sequence})

@@ -9,12 +9,13 @@ from ...domain.base import IncidentId, JsonObject
 from ...domain.event import PAGER
 from ...domain.incident import Incident
 from ...domain.manual import Silence
-from ...domain.notification import Delivery, IncidentEscalations, Notification, NotifiedState
+from ...domain.notification import IncidentEscalations, Notification, NotifiedState
 from ...ingest.titles import follow_alert, is_about
 from ...store import Unit
 from ...store.manual_changes import append
 from ..delivery.publishing import publish
 from ..routes.routing import Routing
+from .acknowledging import acknowledgement
 from .addressing import Envelope, envelopes, model_envelopes, written
 from .due_pages import PagingPlan, page
 from .history import History
@@ -90,7 +91,8 @@ async def prepare(
         shown = incident.updated({"title": title, "taken_by": paging.holder})
         found.notifications = await written(unit, shown, addressed, ops, now, opinion)
     if (known := found.known) and (answered := [n for n in known.repeating if n not in paging.unanswered_channels]):
-        found.notifications.insert(0, _stop_repeating(incident, answered, now))
+        line = "Pushover is asked to stop repeating its page."
+        found.notifications.insert(0, acknowledgement(incident, "Cancellation for Pushover", line, answered, now))
         found.known = known.updated({"repeating": tuple(name for name in known.repeating if name not in answered)})
     return found
 
@@ -129,22 +131,6 @@ def _known(
     # Once people know that it has ended, a recurrence starts at the first step.
     paged = IncidentEscalations(sequence=paging.paged.sequence) if update.known.phase in ENDED else paging.paged
     return update.known.updated({"channels": tuple(dict.fromkeys((*update.known.channels, *told))), "paged": paged})
-
-
-def _stop_repeating(incident: Incident, channels: Sequence[str], now: datetime) -> Notification:
-    line = "Pushover is asked to stop repeating its page."
-    return Notification(
-        incident_id=incident.id,
-        audience="on_call",
-        severity=incident.severity,
-        urgent=True,
-        acknowledging=True,
-        subject="Cancellation for Pushover",
-        body=line,
-        line=line,
-        created_at=now,
-        deliveries=tuple(Delivery(channel=name, next_at=now) for name in channels),
-    )
 
 
 async def _title(unit: Unit, incident: Incident, history: History) -> str:

@@ -7,11 +7,13 @@ they are the most relevant to the incident.
 import asyncio
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 
 from pydantic import BaseModel, Field
 
 from ...aws import AwsError, Camel, Denied, Rejected
+from ...aws.answers import AwsResponse
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
 from .. import log_words
@@ -19,7 +21,7 @@ from ..log_line import read_line
 from ..ttl_cache import TtlCache
 from .inventory import KNOWN_SECONDS, InventoryCache
 from .log_groups import LogGroup, chosen
-from .minutes import WindowReader
+from .minutes import WindowReader, time_or_none
 from .place import Place
 
 MOST_GROUPS = 150
@@ -159,10 +161,8 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
 
     async def _stop(self, query: str) -> None:
         """Stop a query so that AWS scans no more data. Errors are ignored."""
-        try:
-            await self._place.read(_Nothing, "logs", "StopQuery", {"queryId": query})
-        except AwsError:
-            return
+        with suppress(AwsError):
+            await self._place.read(AwsResponse, "logs", "StopQuery", {"queryId": query})
 
     async def _filtered(
         self, groups: Sequence[LogGroup], start: int, end: int, source: str, gaps: list[Gap]
@@ -205,7 +205,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
         return [
             read_line(each.message, at, group.writer(each.log_stream_name), source)
             for each in answer.events
-            if (at := _moment(each.timestamp)) is not None
+            if (at := time_or_none(each.timestamp / 1000)) is not None
         ]
 
 
@@ -224,13 +224,6 @@ def _record(row: Sequence["_Field"], groups: Mapping[str, LogGroup], source: str
     if group is None or not fields.get("@message"):
         return None
     return read_line(fields["@message"], at, group.writer(fields.get("@logStream", "")), source)
-
-
-def _moment(milliseconds: int) -> datetime | None:
-    try:
-        return datetime.fromtimestamp(milliseconds / 1000, UTC)
-    except (ValueError, OverflowError, OSError):
-        return None
 
 
 class _Group(Camel):
@@ -270,7 +263,3 @@ class _Event(Camel):
 class _Events(BaseModel):
     events: tuple[_Event, ...] = ()
     next_token: str = Field(default="", alias="NextToken")
-
-
-class _Nothing(BaseModel):
-    """An empty response."""

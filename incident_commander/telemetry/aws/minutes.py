@@ -3,9 +3,10 @@
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
+from datetime import datetime
 from typing import Generic, TypeVar
 
-from ...domain.telemetry import Window
+from ...domain.telemetry import Window, from_epoch
 from ..ttl_cache import TtlCache
 from .inventory import InventoryCache
 from .place import Place
@@ -42,3 +43,11 @@ class WindowReader(ABC, Generic[T]):
     @abstractmethod
     async def _read(self, start: int, end: int) -> T:
         """Read the data between `start` and `end`, which are Unix seconds."""
+
+
+def time_or_none(seconds: float) -> datetime | None:
+    """Convert Unix seconds to a time. Return None if they are out of range."""
+    try:
+        return from_epoch(seconds)
+    except (ValueError, OverflowError, OSError):
+        return None

@@ -4,13 +4,14 @@ https://docs.aws.amazon.com/xray/latest/devguide/xray-api-segmentdocuments.html
 """
 
 from collections.abc import Collection, Iterable, Iterator
-from datetime import datetime
+from dataclasses import replace
 from urllib.parse import urlsplit
 
 from pydantic import BaseModel, Field, ValidationError
 
 from ...domain.base import ServiceName
-from ...domain.telemetry import Span, from_epoch
+from ...domain.telemetry import Span
+from .minutes import time_or_none
 from .names import Names, own_name
 
 _MOST_CHARACTERS = 500
@@ -101,7 +102,7 @@ def _walk(
     answered: Collection[str | None],
     source: str,
 ) -> Iterator[Span]:
-    started = _moment(segment.start_time)
+    started = time_or_none(segment.start_time)
     if started is None:
         return
     own = Span(
@@ -119,18 +120,7 @@ def _walk(
     yield own
     callee = _callee(segment, names)
     if callee is not None and callee != service and segment.id not in answered:
-        yield Span(
-            trace_id=trace_id,
-            span_id=f"{segment.id}.callee",
-            parent_id=segment.id,
-            service=callee,
-            name=own.name,
-            start=started,
-            duration_ms=own.duration_ms,
-            error=own.error,
-            attributes=own.attributes,
-            source=source,
-        )
+        yield replace(own, span_id=f"{segment.id}.callee", parent_id=segment.id, service=callee)
     for each in segment.subsegments:
         yield from _walk(trace_id, each, service, segment.id, names, answered, source)
 
@@ -160,13 +150,6 @@ def _attributes(segment: Segment) -> Iterator[tuple[str, str]]:
     if segment.http.response.status is not None:
         yield "http.status_code", str(segment.http.response.status)
     cause = segment.cause
-    said = cause if isinstance(cause, str) else "; ".join(f"{e.type}: {e.message}" for e in cause.exceptions[:3])
-    if said and not isinstance(cause, str):
+    if not isinstance(cause, str) and cause.exceptions:
+        said = "; ".join(f"{e.type}: {e.message}" for e in cause.exceptions[:3])
         yield "exception.message", said[:_MOST_CHARACTERS]
-
-
-def _moment(seconds: float) -> datetime | None:
-    try:
-        return from_epoch(seconds)
-    except (ValueError, OverflowError, OSError):
-        return None

@@ -6,9 +6,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
-from pydantic import BaseModel
-
 from ...aws import Account, Aws, AwsError, Handlers
+from ...aws.answers import AwsResponse
 from ...aws.listed import Listed
 from ...domain.account import AccountState
 from ...domain.alert import Alert
@@ -44,17 +43,13 @@ from .naming import Stated
 from .pacing import Pacer
 from .place import LIMITS, Place
 from .rds import RdsFindings
-from .readings import load_readings
+from .readings import Readings, load_readings
 from .scan.scanning import AwsScan
 from .state.reading import AwsState
 from .topology import AwsTopology, with_names
 from .xray import ServiceGraph, XRayTraces
 
 T = TypeVar("T")
-
-
-class _Anything(BaseModel):
-    """A response whose content is not used."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,30 +89,18 @@ def aws_sources(at: AwsAt) -> tuple["AwsSource", ...]:
     found, directory = [], Directory(Stated(at.services, at.listed, at.stated, at.labels))
     for account, region in places:
         place = Place(account, region, Aws(region, LIMITS, account, {"before-send": Pacer(), **(at.handlers or {})}))
-        inventory_cache, lister = InventoryCache(place, at.services, directory), Lister(place, readings)
-        metrics = CloudWatchMetrics(place, inventory_cache, lister, readings)
-        logs, alarms = CloudWatchLogs(place, inventory_cache), AlarmHistory(place, inventory_cache, lister)
-        traces, changes = XRayTraces(place, inventory_cache), AwsChanges(place, inventory_cache)
-        rules = AlarmSignals(place, inventory_cache, lister, readings)
-        found.append(AwsSource(place, inventory_cache, lister, metrics, logs, alarms, traces, changes, rules))
+        found.append(AwsSource(place, InventoryCache(place, at.services, directory), readings))
     return tuple(found)
 
 
 class AwsSource(AwsScan):
     """The metrics, logs, traces, changes and topology of one AWS account and region. Implements `Source`."""
 
-    def __init__(
-        self,
-        place: Place,
-        inventory_cache: InventoryCache,
-        lister: Lister,
-        metrics: CloudWatchMetrics,
-        logs: CloudWatchLogs,
-        alarms: AlarmHistory,
-        traces: XRayTraces,
-        changes: AwsChanges,
-        rules: AlarmSignals,
-    ) -> None:
+    def __init__(self, place: Place, inventory_cache: InventoryCache, readings: Readings) -> None:
+        lister = Lister(place, readings)
+        metrics = CloudWatchMetrics(place, inventory_cache, lister, readings)
+        logs, alarms = CloudWatchLogs(place, inventory_cache), AlarmHistory(place, inventory_cache, lister)
+        traces, changes = XRayTraces(place, inventory_cache), AwsChanges(place, inventory_cache)
         super().__init__(place, inventory_cache, AwsState(place, inventory_cache, changes))
         self._named: tuple[Topology, Names, Topology] | None = None
         self._metrics = metrics
@@ -125,14 +108,13 @@ class AwsSource(AwsScan):
         databases = RdsFindings(place, inventory_cache)
         self._logs = MergedLogs((logs, alarms, databases))
         self._log_groups, self._alarms = logs, alarms
-        self._rules = rules
+        self._rules = AlarmSignals(place, inventory_cache, lister, readings)
         self._traces = traces
         self._changes = changes
         self._topology = AwsTopology(place, inventory_cache, ServiceGraph(place))
         self._lister = lister
         self._parts = (inventory_cache, lister, metrics, logs, alarms, databases, traces, changes, self._topology)
         self._last = LastSeen(f"AWS {place.name}")
-        self._missing: dict[Signal, Sequence[Gap]] = {}
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         return await self._noted("metrics", self._metrics.metrics(window))
@@ -213,7 +195,7 @@ class AwsSource(AwsScan):
         try:
             await self._place.account()
             failed = "degraded"  # logs and changes may still be readable
-            await self._place.read(_Anything, "cloudwatch", "ListMetrics", {"Namespace": "AWS/Usage"})
+            await self._place.read(AwsResponse, "cloudwatch", "ListMetrics", {"Namespace": "AWS/Usage"})
         except AwsError as error:
             gap = self._place.gap("metrics", error)
             return self._last.note(failed, f"{gap.reason}; {gap.remedy}")
@@ -238,10 +220,4 @@ class AwsSource(AwsScan):
 
     def _note(self, signal: Signal, gaps: Sequence[Gap]) -> None:
         # The checks of resources report their own gaps. They do not make the telemetry unhealthy.
-        self._missing[signal] = [gap for gap in gaps if gap.signal != "account"]
-        missing = [gap for each in self._missing.values() for gap in each]
-        if missing:
-            more = f", and {len(missing) - 1} more" if len(missing) > 1 else ""
-            self._last.note("degraded", f"{missing[0].reason}; {missing[0].remedy}{more}")
-        else:
-            self._last.note("ok", f"read: {', '.join(self._missing)}")
+        self._last.note_gaps(signal, [gap for gap in gaps if gap.signal != "account"])

@@ -3,14 +3,13 @@
 import asyncio
 import time
 from collections.abc import Callable, Sequence
-from datetime import UTC, datetime
 
 from pydantic import Field
 
 from ...aws import AwsError, Pascal
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, Service, ServiceKind, Span, Window
+from ...domain.telemetry import Gap, Incomplete, Service, ServiceKind, Span, Window, from_epoch
 from .minutes import WindowReader
 from .names import Names
 from .place import Place
@@ -104,8 +103,8 @@ class XRayTraces(WindowReader[tuple[Span, ...]]):
         if end <= start:
             return ()
         asked: dict[str, object] = {
-            "StartTime": datetime.fromtimestamp(start, UTC),
-            "EndTime": datetime.fromtimestamp(end, UTC),
+            "StartTime": from_epoch(start),
+            "EndTime": from_epoch(end),
             "TimeRangeType": "Event",
             "Sampling": not only,
             "PaginationConfig": {"MaxItems": MOST_SUMMARIES},
@@ -134,10 +133,7 @@ class ServiceGraph:
             AwsError: The service graph cannot be read.
         """
         end = int(self._now())
-        asked = {
-            "StartTime": datetime.fromtimestamp(end - GRAPH_SECONDS, UTC),
-            "EndTime": datetime.fromtimestamp(end, UTC),
-        }
+        asked = {"StartTime": from_epoch(end - GRAPH_SECONDS), "EndTime": from_epoch(end)}
         nodes = (await self._place.read_all(_Graph, "xray", "GetServiceGraph", asked)).services
         named = {node.reference_id: names.of(node.name) for node in nodes if node.name and node.type != "client"}
         kinds: dict[ServiceName, ServiceKind] = {}

@@ -17,6 +17,7 @@ from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window, from_epoch
 from ...domain.texts.messages import some_of
 from ..json_api import ApiError
+from ..source import metric_gaps
 from ..ttl_cache import TtlCache
 from .client import DatadogClient, QueriedSeries
 from .readings import Choice, MetricDefinition, Readings, chosen
@@ -120,12 +121,12 @@ class DatadogMetrics:
             metrics.setdefault(reading.metric, []).append(reading)
         deadline = asyncio.get_running_loop().time() + READ_SECONDS
         answers = await asyncio.gather(*(self._ask(each, span, deadline) for each in metrics.values()))
-        failures: list[tuple[str, ApiError]] = []
+        failures: list[tuple[str, str, str]] = []
         gaps: list[Gap] = []
         series: list[MetricSeries] = []
         for (metric, readings), answer in zip(metrics.items(), answers, strict=True):
             if isinstance(answer, ApiError):
-                failures.append((metric, answer))
+                failures.append((metric, answer.reason, answer.remedy))
                 continue
             found = await asyncio.to_thread(by_service, readings, answer, span.step)
             if len(found) > MOST_SERVICES:
@@ -140,7 +141,7 @@ class DatadogMetrics:
                     unit, name = readings[0].unit, self._client.name
                     times, values = times[inside], values[inside]
                     series.append(MetricSeries(ServiceName(service), metric, unit, times, values, name, reach))
-        gaps += [*_gaps(failures), *self._left_out(choice)]
+        gaps += [*metric_gaps(failures), *self._left_out(choice)]
         if len(failures) == len(metrics):
             raise SourceUnavailable(*gaps)
         return Incomplete(series, gaps) if gaps else tuple(series)
@@ -164,12 +165,3 @@ class DatadogMetrics:
                 f"{some_of(choice.left_out, _NAMED)} are left out",
                 remedy="list yours as `operations` in IC_DATADOG_METRICS, the most important first",
             )
-
-
-def _gaps(failures: Sequence[tuple[str, ApiError]]) -> Iterator[Gap]:
-    """Yield one gap for each reason for failure, listing the affected metrics."""
-    metrics: dict[tuple[str, str], list[str]] = {}
-    for metric, error in failures:
-        metrics.setdefault((error.reason, error.remedy), []).append(metric)
-    for (reason, remedy), names in metrics.items():
-        yield Gap(signal="metrics", reason=f"{some_of(names, _NAMED)}: {reason}", remedy=remedy)

@@ -15,7 +15,7 @@ from ...domain.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal
 from ...domain.texts.wording import counted
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError, checked_secret, checked_url
-from ..source import SourceMisconfigured, SourceState, State, told
+from ..source import SourceMisconfigured, SourceState, told
 from .capacities import NAME, Scan
 from .client import DatadogClient, ScanClient
 from .logs import DatadogLogs
@@ -76,7 +76,6 @@ class DatadogSource(HttpSource):
         self._metrics = DatadogMetrics(self._client, readings, f"env:{env}" if env else "*")
         self._logs = DatadogLogs(self._client, env)
         super().__init__(self._client, self._metrics.close, self._logs.close)
-        self._missing: dict[Signal, Sequence[Gap]] = {}
         self._down: set[Signal] = set()
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
@@ -139,14 +138,7 @@ class DatadogSource(HttpSource):
         return found
 
     def _note(self, signal: Signal, gaps: Sequence[Gap]) -> None:
-        self._missing[signal] = gaps
-        missing = [gap for each in self._missing.values() for gap in each]
-        if missing:
-            more = f", and {len(missing) - 1} more" if len(missing) > 1 else ""
-            state: State = "down" if self._down == self._missing.keys() else "degraded"
-            self._last.note(state, f"{missing[0].reason}; {missing[0].remedy}{more}")
-        else:
-            self._last.note("ok", f"read: {', '.join(self._missing)}")
+        self._last.note_gaps(signal, gaps, "down" if self._down == {*self._last.gaps, signal} else "degraded")
 
 
 def address_of(site: str) -> str:

@@ -3,15 +3,16 @@
 import asyncio
 import re
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
+from typing import NamedTuple
 
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
-from ...domain.texts.messages import some_of
 from ..json_api import ApiError
+from ..source import metric_gaps
 from ..ttl_cache import TtlCache
 from .client import PARTIAL_REMEDY, PrometheusClient, RangeAnswer, RangeSeries, Warnings, partial_gaps
 from .cloudwatch import by_exact_names, pattern_selectors
@@ -76,8 +77,7 @@ class _Query:
     reach: float = 0.0
 
 
-@dataclass(frozen=True, slots=True)
-class _Trouble:
+class _Trouble(NamedTuple):
     """A problem with the response to one query."""
 
     metric: str
@@ -216,7 +216,7 @@ class PrometheusMetrics:
                 answers.append(
                     _QueryResult((), (_Trouble(query.metric, late, "restrict it by IC_PROMETHEUS_MATCH"),), True)
                 )
-        gaps = tuple(_gaps([trouble for answer in answers for trouble in answer.troubles]))
+        gaps = tuple(metric_gaps(trouble for answer in answers for trouble in answer.troubles))
         if not any(gap.remedy == PARTIAL_REMEDY for gap in gaps):
             gaps = (*gaps, *partial_gaps("metrics", server.warnings))
         if server.pace.ahead:
@@ -352,12 +352,3 @@ def _once(series: Iterable[MetricSeries]) -> Iterator[MetricSeries]:
         if (each.service, each.metric) not in known:
             known.add((each.service, each.metric))
             yield each
-
-
-def _gaps(troubles: Sequence[_Trouble]) -> Iterator[Gap]:
-    """Yield one gap for each reason for failure, listing the affected metrics."""
-    metrics: dict[tuple[str, str], list[str]] = {}
-    for trouble in troubles:
-        metrics.setdefault((trouble.reason, trouble.remedy), []).append(trouble.metric)
-    for (reason, remedy), names in metrics.items():
-        yield Gap(signal="metrics", reason=f"{some_of(list(dict.fromkeys(names)), _NAMED)}: {reason}", remedy=remedy)

@@ -15,7 +15,7 @@ from ...domain.files.toml import TomlFile, explained, load_toml
 from ...domain.telemetry import ServiceKind
 from ..source import SourceMisconfigured
 from .naming import Label, Naming, Scrapers
-from .readings import MetricDefinition, Unit, check_selectors, selected_names
+from .readings import MetricDefinition, Unit, check_selectors
 from .server_requests import Requests
 
 _FILE = Path(__file__).with_name("queries.toml")
@@ -42,14 +42,6 @@ class Calls(Value):
     def _selects(self) -> Self:
         check_selectors(self.expr)
         return self
-
-    @property
-    def names(self) -> frozenset[str]:
-        """The metric names that the definition uses.
-
-        The definition applies only if the server has at least one of them.
-        """
-        return frozenset(selected_names(self.expr))
 
 
 class Facts(Value):

@@ -86,6 +86,8 @@ class PrometheusSource(HttpSource):
         SourceMisconfigured: A setting or the queries file is not valid.
     """
 
+    scan_name = NAME
+
     def __init__(self, at: PrometheusAt, seconds: float = REQUEST_SECONDS, breaker: Breaker | None = None) -> None:
         url = address_of(at.url)
         user = checked_user("IC_PROMETHEUS", at.basic_auth, at.token)
@@ -165,10 +167,6 @@ class PrometheusSource(HttpSource):
     async def firings(self, window: Window) -> tuple[Firing, ...]:
         """Return the alert firing periods in a window of up to a day. See `read_firings`."""
         return await read_firings(self._client, self._match, window)
-
-    @property
-    def scan_name(self) -> str:
-        return NAME
 
     async def scan_cost(self, most_queries: int) -> Decimal | None:
         """Estimate the cost in USD of a scan that uses its whole budget. Only Amazon's service charges for queries."""

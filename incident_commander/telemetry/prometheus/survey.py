@@ -88,7 +88,7 @@ async def take_survey(client: PrometheusClient, match: str, at: float, naming_la
     names, listed = await client.names([f'{{{match},__name__=~".+"}}'], at - 2 * LOOK_BACK_SECONDS, at)
     warnings = list(listed)
     measures = await asyncio.to_thread(measures_of, names, await metadata_of(client))
-    of_roles, own, of_peers = await asyncio.to_thread(_chosen, measures)
+    of_roles, of_own, of_peers = await asyncio.to_thread(_chosen, measures)
 
     async def sample(wanted: Sequence[str], shape: Callable[[str], str]) -> list[Sample]:
         found: list[Sample] = []
@@ -106,16 +106,12 @@ async def take_survey(client: PrometheusClient, match: str, at: float, naming_la
     plain = (name for name in naming_labels if name.isidentifier())
     by = ",".join(dict.fromkeys(("__name__", "job", "instance", *plain, *chain(*peer_labels()), *CLIENT_LABELS)))
     targets = await sample(["up"] if "up" in names else [], str)
-    survey = Survey(
-        targets,
-        await sample(of_roles, per_target),
-        await sample(own, lambda selector: f"topk by (__name__, job) ({_TARGETS_PER_JOB}, {per_target(selector)})"),
-        await sample(of_peers, lambda selector: per_target(f"count by ({by}) ({selector})", MOST_PEERS)),
-        measures,
-    )
+    roles = await sample(of_roles, per_target)
+    own = await sample(of_own, lambda selector: f"topk by (__name__, job) ({_TARGETS_PER_JOB}, {per_target(selector)})")
+    peers = await sample(of_peers, lambda selector: per_target(f"count by ({by}) ({selector})", MOST_PEERS))
     if len(names) > MOST_NAMES or len(targets) >= MOST_SERIES:
         warnings.append(f"services are discovered from at most {MOST_SERIES:,} targets and {MOST_NAMES:,} metrics")
-    return Survey(survey.targets, survey.roles, survey.own, survey.peers, measures, tuple(warnings))
+    return Survey(targets, roles, own, peers, measures, tuple(warnings))
 
 
 async def metadata_of(client: PrometheusClient) -> Mapping[str, Metadata]:

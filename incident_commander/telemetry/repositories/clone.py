@@ -59,9 +59,6 @@ class Clones:
         if status != 0:
             raise _failed(repository, said)
 
-    async def close(self) -> None:
-        """Do nothing, because there are no connections to close."""
-
     async def _git(self, repository: str, *arguments: str) -> tuple[int, bytes, str]:
         """Run git, and return its exit status, standard output and standard error."""
         if not await asyncio.to_thread(os.path.isdir, repository):

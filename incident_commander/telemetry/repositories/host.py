@@ -2,24 +2,15 @@
 
 from typing import Protocol
 
+from ..json_api import ApiError
 from .diff import Comparison
 
 COMMIT = r"^[0-9a-f]{40}([0-9a-f]{24})?$"
 """The pattern of a commit's full hash."""
 
 
-class RepositoryError(Exception):
-    """A repository could not be read.
-
-    Attributes:
-        reason: What went wrong.
-        remedy: What the user should do about it.
-    """
-
-    def __init__(self, reason: str, remedy: str) -> None:
-        super().__init__(f"{reason}; {remedy}")
-        self.reason = reason
-        self.remedy = remedy
+class RepositoryError(ApiError):
+    """A repository could not be read."""
 
 
 class Host(Protocol):

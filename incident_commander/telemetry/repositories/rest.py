@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TypeVar
 
@@ -46,14 +46,6 @@ class Api:
     needs: str
 
 
-@dataclass(frozen=True, slots=True)
-class Reply:
-    """The status and body of a response. The response is either a success or a request-specific error."""
-
-    status: int
-    body: bytes
-
-
 class RestClient:
     """A read-only client for one REST API.
 
@@ -62,26 +54,17 @@ class RestClient:
         seconds: How long one request may take.
     """
 
-    def __init__(
-        self,
-        api: Api,
-        headers: Mapping[str, str],
-        seconds: float = REQUEST_SECONDS,
-        clock: Callable[[], float] = time.monotonic,
-    ) -> None:
+    def __init__(self, api: Api, headers: Mapping[str, str], seconds: float = REQUEST_SECONDS) -> None:
         # GitLab accepts this header too, and httpx never sends it to another server.
         secret = {"Authorization": f"Bearer {api.token.get_secret_value()}"} if api.token is not None else {}
         self._api = api
         self._http = httpx.AsyncClient(headers={**headers, **secret}, timeout=None)
         self._seconds = seconds
-        self._clock = clock
-        self._breaker = Breaker(clock=clock)
+        self._breaker = Breaker()
         self._places = asyncio.Semaphore(AT_ONCE)
         self._limited_until = 0.0
 
-    async def get(
-        self, path: str, parameters: Mapping[str, str] | None = None, headers: Mapping[str, str] | None = None
-    ) -> Reply:
+    async def get(self, path: str, parameters: Mapping[str, str] | None = None) -> HttpResponse:
         """Send a GET request and return the response.
 
         The statuses 400, 404, 409 and 422 do not raise an error, because they might simply indicate an unknown
@@ -94,18 +77,18 @@ class RestClient:
         async with self._places:
             for attempt in range(MOST_RETRIES + 1):
                 self._check_limit()
-                answer = await self._ask(url, headers or {})
+                answer = await self._ask(url)
                 wait = _wait_seconds(answer)
                 if wait is None:
                     return self._judged(answer)
                 if wait > LONGEST_WAIT_SECONDS or attempt == MOST_RETRIES:
-                    self._limited_until = self._clock() + wait
+                    self._limited_until = time.monotonic() + wait
                 else:
                     await asyncio.sleep(wait)
         self._check_limit()
         raise RepositoryError(f"{self._api.title} limits the rate of requests", self._more())
 
-    def read(self, kind: type[A], reply: Reply) -> A:
+    def read(self, kind: type[A], reply: HttpResponse) -> A:
         """Parse the body of a response as the given model.
 
         Raises:
@@ -122,11 +105,11 @@ class RestClient:
     async def close(self) -> None:
         await self._http.aclose()
 
-    async def _ask(self, url: httpx.URL, headers: Mapping[str, str]) -> HttpResponse:
+    async def _ask(self, url: httpx.URL) -> HttpResponse:
         try:
             self._breaker.enter()
             async with asyncio.timeout(self._seconds):
-                answer = await self._fetch(url, headers)
+                answer = await self._fetch(url)
         except BreakerOpen as rest:
             raise RepositoryError(str(rest), self._reach()) from rest
         except TooLarge as size:
@@ -139,10 +122,10 @@ class RestClient:
         self._breaker.worked()
         return answer
 
-    async def _fetch(self, url: httpx.URL, headers: Mapping[str, str]) -> HttpResponse:
+    async def _fetch(self, url: httpx.URL) -> HttpResponse:
         """Fetch a URL and follow redirects within the same host. Such redirects occur after a repository is renamed."""
         for _ in range(_MOST_REDIRECTS + 1):
-            answer = await answer_to(self._http, self._http.build_request("GET", url, headers=headers), MOST_BYTES)
+            answer = await answer_to(self._http, self._http.build_request("GET", url), MOST_BYTES)
             if answer.status not in _REDIRECTS or "location" not in answer.headers:
                 return answer
             target = url.join(answer.headers["location"])
@@ -154,10 +137,10 @@ class RestClient:
             url = target
         raise RepositoryError(f"{self._api.title} at {url.host} redirects in a circle", self._reach())
 
-    def _judged(self, answer: HttpResponse) -> Reply:
+    def _judged(self, answer: HttpResponse) -> HttpResponse:
         status = answer.status
         if httpx.codes.is_success(status) or status in (400, 404, 409, 422):
-            return Reply(status, answer.body)
+            return answer
         if status in (401, 403):
             given = "refused the token" if self._api.token is not None else "needs a token"
             raise RepositoryError(
@@ -166,7 +149,7 @@ class RestClient:
         raise RepositoryError(f"{self._api.title} answered with status {status}", self._reach())
 
     def _check_limit(self) -> None:
-        left = self._limited_until - self._clock()
+        left = self._limited_until - time.monotonic()
         if left > 0:
             raise RepositoryError(
                 f"{self._api.title} limits the rate of requests; it is asked again in {left:.0f} s", self._more()

@@ -1,14 +1,13 @@
 """Chooses which traces to read from Jaeger. Each Jaeger search covers only one service."""
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Coroutine, Sequence
 from datetime import timedelta
 
 from ...domain.base import ServiceName
 from .client import TracesClient
 from .jaeger_api import JaegerApi
 from .sampling import FAILING, LOOKED_SECONDS, RECENT, SLOW, USUAL, Period, SampledSpans, slow_from, split
-from .spans import Call
+from .spans import Call, ReportedSpan
 
 MOST_SERVICES = 100
 """The maximum number of services that are searched."""
@@ -25,6 +24,9 @@ _OWN = frozenset(("jaeger", "jaeger-all-in-one", "jaeger-collector", "jaeger-que
 """The service names under which Jaeger traces itself."""
 
 
+_Search = Coroutine[None, None, tuple[list[ReportedSpan], int, str]]
+
+
 class JaegerReader:
     """Reads traces from Jaeger. Implements `TraceReader`."""
 
@@ -38,14 +40,11 @@ class JaegerReader:
         before, trouble = split(start, end)
         services = await self._services(reading)
         failing, usual = _each(FAILING, services), _each(USUAL, services)
-        await self._add(
-            reading,
-            [
-                search
-                for service in services
-                for search in (_Search(service, trouble, failing, failed=True), _Search(service, before, usual))
-            ],
-        )
+        searches: list[_Search] = []
+        for service in services:
+            searches.append(self._api.traces(service, trouble, failing, failed=True))
+            searches.append(self._api.traces(service, before, usual))
+        await self._add(reading, searches)
         durations: dict[str, list[float]] = {}
         for span in reading.found.values():
             if span.parent_id is None:
@@ -54,14 +53,14 @@ class JaegerReader:
                     ordinary.append(span.duration_ms)
         entries = sorted(durations, key=lambda service: -len(durations[service]))[:MOST_ENTRIES]
         slow, recent, usual = _each(SLOW, entries), _each(RECENT, entries), _each(USUAL, entries)
-        searches: list[_Search] = []
+        searches = []
         for service in entries:
             limit_ms = slow_from(durations[service])
             if limit_ms is not None:
-                searches.append(_Search(service, trouble, slow, slow_ms=limit_ms))
-            searches.append(_Search(service, trouble, recent))
+                searches.append(self._api.traces(service, trouble, slow, slow_ms=limit_ms))
+            searches.append(self._api.traces(service, trouble, recent))
             # The newest ordinary traces have been read.
-            searches += [_Search(service, part, max(1, usual // PARTS)) for part in before.parts(PARTS)[:-1]]
+            searches += [self._api.traces(service, part, max(1, usual // PARTS)) for part in before.parts(PARTS)[:-1]]
         await self._add(reading, searches)
         return reading
 
@@ -69,7 +68,7 @@ class JaegerReader:
         """Read a few traces of each service, to find the calls between services."""
         reading = SampledSpans()
         services = await self._services(reading)
-        await self._add(reading, [_Search(service, Period(start, end), LEAST) for service in services])
+        await self._add(reading, [self._api.traces(service, Period(start, end), LEAST) for service in services])
         return reading
 
     async def calls(self, end: float) -> tuple[Call, ...]:
@@ -85,9 +84,8 @@ class JaegerReader:
         reading, lately = SampledSpans(), Period(end - LOOKED_SECONDS, end)
         services = await self._services(reading)
         for first in range(0, len(services), TracesClient.at_once):
-            await self._add(
-                reading, [_Search(service, lately, 1) for service in services[first : first + TracesClient.at_once]]
-            )
+            some = services[first : first + TracesClient.at_once]
+            await self._add(reading, [self._api.traces(service, lately, 1) for service in some])
             if reading.found or reading.errors or reading.late:
                 break
         return reading
@@ -99,26 +97,12 @@ class JaegerReader:
             reading.notes.append((reason, "use Tempo, which searches all services at once"))
         return found[:MOST_SERVICES]
 
-    async def _add(self, reading: SampledSpans, searches: Sequence["_Search"]) -> None:
-        for spans, unreadable, error in await reading.ask(
-            self._api.traces(each.service, each.period, each.most, failed=each.failed, slow_ms=each.slow_ms)
-            for each in searches
-        ):
+    async def _add(self, reading: SampledSpans, searches: Sequence[_Search]) -> None:
+        for spans, unreadable, error in await reading.ask(searches):
             reading.add(spans, unreadable)
             note = f"{self.name} reported an error with its traces: {error}", "look at its own log"
             if error and not any(remedy == note[1] for _, remedy in reading.notes):
                 reading.notes.append(note)
-
-
-@dataclass(frozen=True, slots=True)
-class _Search:
-    """The arguments for one call to `JaegerApi.traces`."""
-
-    service: str
-    period: Period
-    most: int
-    failed: bool = False
-    slow_ms: float | None = None
 
 
 def _each(most: int, services: Sequence[str]) -> int:

@@ -137,10 +137,8 @@ class TempoReader:
         if not self._first_api:
             try:
                 answer = await self._client.get(_Trace, f"/api/v2/traces/{listed.trace_id}", asked)
-                return *await asyncio.to_thread(read_otlp, answer.trace or OtlpTraces()), answer.status in (
-                    "PARTIAL",
-                    1,
-                )
+                is_partial = answer.status in ("PARTIAL", 1)
+                return *await asyncio.to_thread(read_otlp, answer.trace or OtlpTraces()), is_partial
             except ApiError as error:
                 if error.status != 404:
                     raise

@@ -1,6 +1,5 @@
 """Operations on EC2 Auto Scaling groups and Application Auto Scaling targets: raise capacity, replace instances."""
 
-import math
 import re
 from datetime import datetime
 from typing import Literal
@@ -20,7 +19,7 @@ from ..operation import (
     Progress,
     Resource,
     WholeService,
-    number,
+    multiplied,
     unknown,
     within,
 )
@@ -74,7 +73,7 @@ class ScaleGroup(Operation[AutoScalingGroup, Capacity, Capacity]):
         )
 
     def aim(self, start: Capacity, action: Action) -> Capacity:
-        wanted = math.ceil(start.desired * number(action, "factor") - 1e-9)
+        wanted = multiplied(start.desired, action)
         bounds = self.resource
         wanted = within(f"the capacity of {bounds.id}", wanted, start.desired, bounds.min_count, bounds.max_count)
         return Capacity(desired=wanted, maximum=max(wanted, start.maximum))
@@ -215,10 +214,10 @@ class RaiseLimits(Operation[ScalableTarget, Span, Span]):
         return Span(least=target.min_capacity, most=target.max_capacity)
 
     def aim(self, start: Span, action: Action) -> Span:
-        factor, bounds = number(action, "factor"), self.resource
-        most = math.ceil(start.most * factor - 1e-9)
+        bounds = self.resource
+        most = multiplied(start.most, action)
         most = within(f"the upper limit of {bounds.id}", most, start.most, bounds.min_count, bounds.max_count)
-        return Span(least=min(most, max(bounds.min_count, math.ceil(start.least * factor - 1e-9))), most=most)
+        return Span(least=min(most, max(bounds.min_count, multiplied(start.least, action))), most=most)
 
     def way_back(self, start: Span) -> Span:
         return start
@@ -232,10 +231,7 @@ class RaiseLimits(Operation[ScalableTarget, Span, Span]):
         )
 
     def judge(self, start: Span, goal: Span, now: Span) -> Progress:
-        seen = f"the limits are {now.least} to {now.most}"
-        if now == goal:
-            return Progress(state="done", detail=seen)
-        return Progress(state="untouched" if now == start else "drifted", detail=seen)
+        return Progress.of(start, goal, now, f"the limits are {now.least} to {now.most}")
 
     def _named(self) -> dict[str, str]:
         return {

@@ -1,6 +1,5 @@
 """Operations on RDS and Aurora: reboot, fail over, and grow the storage."""
 
-import math
 from datetime import datetime
 from typing import Generic, Literal, TypeVar
 
@@ -9,7 +8,17 @@ from pydantic import Field
 from ....aws import Pascal
 from ....domain.base import Value
 from ....domain.plan import Action
-from ..operation import Call, Impossible, Operation, Operations, Progress, WholeService, number, unknown, within
+from ..operation import (
+    Call,
+    Impossible,
+    Operation,
+    Operations,
+    Progress,
+    WholeService,
+    multiplied,
+    unknown,
+    within,
+)
 
 _SERVING = ("available", "storage-optimization")
 
@@ -169,10 +178,8 @@ class GrowInstance(_OfInstance[Size]):
                 f"{self.resource.id} is {start.status} with {start.pending_gib or 'no'} GiB pending; storage can grow "
                 "only while it is available or full, and once in six hours"
             )
-        wanted = math.ceil(start.gib * number(action, "factor") - 1e-9)
-        return Size(
-            gib=within(f"the GiB of {self.resource.id}", wanted, start.gib, start.gib, self.resource.max_gib),
-        )
+        wanted = multiplied(start.gib, action)
+        return Size(gib=within(f"the GiB of {self.resource.id}", wanted, start.gib, start.gib, self.resource.max_gib))
 
     def call(self, now: InstanceState, goal: Size, token: str) -> Call:
         return Call(

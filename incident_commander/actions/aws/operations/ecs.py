@@ -1,6 +1,5 @@
 """Operations on ECS services: force a new deployment, restore the last stable task definition, and scale tasks."""
 
-import math
 import re
 from datetime import datetime
 from typing import Generic, Literal, TypeVar
@@ -18,7 +17,7 @@ from ..operation import (
     Operations,
     Progress,
     Resource,
-    number,
+    multiplied,
     refuse_forward,
     unknown,
     within,
@@ -125,11 +124,9 @@ class ScaleTasks(_OfService[Count]):
     goal_type = Count
 
     def aim(self, start: EcsState, action: Action) -> Count:
-        wanted = math.ceil(start.desired * number(action, "factor") - 1e-9)
+        wanted = multiplied(start.desired, action)
         what = f"the number of tasks of {self.resource.id}"
-        return Count(
-            desired=within(what, wanted, start.desired, self.resource.min_count, self.resource.max_count),
-        )
+        return Count(desired=within(what, wanted, start.desired, self.resource.min_count, self.resource.max_count))
 
     def way_back(self, start: EcsState) -> Count:
         return Count(desired=start.desired)

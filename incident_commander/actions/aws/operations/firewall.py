@@ -141,10 +141,7 @@ class LowerLimit(_OfRule[Limit]):
         return self._shown({"Statement": {"RateBasedStatement": {"Limit": goal.limit}}})
 
     def judge(self, start: RuleState, goal: Limit, now: RuleState) -> Progress:
-        seen = f"its limit is {now.limit}"
-        if now.limit == goal.limit:
-            return Progress(state="done", detail=seen)
-        return Progress(state="untouched" if now.limit == start.limit else "drifted", detail=seen)
+        return Progress.of(start.limit, goal.limit, now.limit, f"its limit is {now.limit}")
 
     def _with(self, goal: Limit, rule: dict[str, object]) -> dict[str, object]:
         statement = _OBJECT.validate_python(rule["Statement"])
@@ -174,9 +171,7 @@ class Block(_OfRule[RuleAction]):
 
     def judge(self, start: RuleState, goal: RuleAction, now: RuleState) -> Progress:
         seen = f"its action is {', '.join(now.action or {}) or 'none'}"
-        if now.action == goal.action:
-            return Progress(state="done", detail=seen)
-        return Progress(state="untouched" if now.action == start.action else "drifted", detail=seen)
+        return Progress.of(start.action, goal.action, now.action, seen)
 
     def _with(self, goal: RuleAction, rule: dict[str, object]) -> dict[str, object]:
         return {**rule, "Action": goal.action}

@@ -17,6 +17,7 @@ from ..operation import (
     Progress,
     Resource,
     WholeService,
+    multiplied,
     number,
     refuse_forward,
     within,
@@ -170,9 +171,7 @@ class _Concurrency(Operation[LambdaFunction, Reserved, Reserved]):
             if now.concurrency is None
             else f"the reserved concurrency is {now.concurrency}"
         )
-        if now == goal:
-            return Progress(state="done", detail=seen)
-        return Progress(state="untouched" if now == start else "drifted", detail=seen)
+        return Progress.of(start, goal, now, seen)
 
 
 class LimitConcurrency(_Concurrency):
@@ -191,7 +190,7 @@ class RaiseConcurrency(_Concurrency):
         now = start.concurrency
         if now is None:
             raise Impossible(f"{self.resource.id} has no reserved concurrency that could be raised")
-        wanted = math.ceil(now * number(action, "factor") - 1e-9)
+        wanted = multiplied(now, action)
         what = f"the concurrency of {self.resource.id}"
         return Reserved(concurrency=within(what, wanted, now, 1, self.resource.max_concurrency))
 

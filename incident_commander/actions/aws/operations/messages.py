@@ -152,10 +152,7 @@ class PauseRule(Operation[EventRule, RuleState, RuleState]):
         return Call(service="events", operation=operation, parameters={**self._named()})
 
     def judge(self, start: RuleState, goal: RuleState, now: RuleState) -> Progress:
-        seen = f"the rule is {now.state}"
-        if now == goal:
-            return Progress(state="done", detail=seen)
-        return Progress(state="untouched" if now == start else "drifted", detail=seen)
+        return Progress.of(start, goal, now, f"the rule is {now.state}")
 
     def _named(self) -> dict[str, str]:
         return {"Name": self.resource.name, "EventBusName": self.resource.bus}

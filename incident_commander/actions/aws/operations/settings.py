@@ -112,9 +112,7 @@ class RestoreSetting(Operation[Resource, SettingState, SettingState]):
             return Progress(state="working", detail=f"{seen}, and AWS is still applying a change")
         if now.failure and now.failure != start.failure:
             return Progress(state="failed", detail=f"{seen}: {now.failure}")
-        if now.value == goal.value:
-            return Progress(state="done", detail=seen)
-        return Progress(state="untouched" if now.value == start.value else "drifted", detail=seen)
+        return Progress.of(start.value, goal.value, now.value, seen)
 
     def source(self) -> str:
         return self.aws.source(self._group.write[0].partition(":")[0])

@@ -1,6 +1,5 @@
 """Operations on Systems Manager: change or restore a plain parameter, and run an Automation document."""
 
-import math
 from typing import Literal, Self
 
 from pydantic import Field, model_validator
@@ -16,7 +15,7 @@ from ..operation import (
     Operations,
     Progress,
     Resource,
-    number,
+    multiplied,
     refuse_forward,
     within,
 )
@@ -120,7 +119,7 @@ class RaisePool(_OfParameter):
                 f"{what} is {start.value[:100]!r}, which is not a whole number, so it cannot be multiplied"
             )
         now = int(start.value)
-        wanted = math.ceil(now * number(action, "factor") - 1e-9)
+        wanted = multiplied(now, action)
         return Text(value=str(within(what, wanted, now, self.resource.lowest, highest)))
 
 

@@ -1,6 +1,5 @@
 """Defines the operation that increases the size of an EBS volume."""
 
-import math
 from typing import Literal
 
 from pydantic import Field
@@ -8,7 +7,7 @@ from pydantic import Field
 from ....aws import Pascal
 from ....domain.base import Value
 from ....domain.plan import Action
-from ..operation import Call, Impossible, Operation, Operations, Progress, Resource, number, unknown, within
+from ..operation import Call, Impossible, Operation, Operations, Progress, Resource, multiplied, unknown, within
 
 
 class Volume(Resource):
@@ -60,10 +59,8 @@ class GrowVolume(Operation[Volume, VolumeState, Size]):
     def aim(self, start: VolumeState, action: Action) -> Size:
         if start.modification in ("modifying", "optimizing"):
             raise Impossible(f"{self.resource.id} is already {start.modification}; wait until that is completed")
-        wanted = math.ceil(start.gib * number(action, "factor") - 1e-9)
-        return Size(
-            gib=within(f"the GiB of {self.resource.id}", wanted, start.gib, start.gib, self.resource.max_gib),
-        )
+        wanted = multiplied(start.gib, action)
+        return Size(gib=within(f"the GiB of {self.resource.id}", wanted, start.gib, start.gib, self.resource.max_gib))
 
     def call(self, now: VolumeState, goal: Size, token: str) -> Call:
         parameters = {"VolumeId": self.resource.volume_id, "Size": goal.gib}

@@ -5,13 +5,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from pydantic import Field
-
-from ....aws import Pascal
 from ....domain.account import Edit, Measure, Resource
 from ....domain.base import JsonObject
 from ....domain.telemetry import from_epoch
 from ..place import Place
+from ..rds.storage import MetricResults
 from .survey import Survey
 
 _A_REQUEST = 500
@@ -39,7 +37,8 @@ async def with_measures(
         batch = enumerate(queries[first : first + _A_REQUEST], first)
         asked = [{"Id": f"q{number}", "MetricStat": each.statistic} for number, each in batch]
         parameters = {"MetricDataQueries": asked, "StartTime": start, "EndTime": end}
-        for result in (await place.read_all(_Data, "cloudwatch", "GetMetricData", parameters)).results:
+        answer = await place.read_all(MetricResults, "cloudwatch", "GetMetricData", parameters)
+        for result in answer.metric_data_results:
             query = queries[int(result.id.removeprefix("q"))]
             for at, value in zip(result.timestamps, result.values, strict=False):
                 points[query.resource, query.name, query.setting][at.timestamp()] += value
@@ -75,13 +74,3 @@ def _last_edit(setting: str, values: Mapping[float, float]) -> Iterator[Edit]:
     newest, *older = sorted(values.items(), reverse=True)
     for at, value in [each for each in older if each[1] != newest[1]][:1]:
         yield Edit(setting=setting, before=f"{value:.0f}", after=f"{newest[1]:.0f}", at=from_epoch(at), is_exact=False)
-
-
-class _Result(Pascal):
-    id: str
-    timestamps: tuple[datetime, ...] = ()
-    values: tuple[float, ...] = ()
-
-
-class _Data(Pascal):
-    results: tuple[_Result, ...] = Field(default=(), alias="MetricDataResults")
