@@ -70,10 +70,8 @@ async def silenced_incidents(
 
 async def covered_alerts(unit: Unit, silence: Silence) -> Counter[tuple[str, str, str]]:
     """Count the firing alerts that a silence covers, by their name, service and environment."""
-    alerts, found = (
-        [each for each in await unit.paging.current_alerts() if each.is_firing],
-        Counter[tuple[str, str, str]](),
-    )
+    alerts = [each for each in await unit.paging.current_alerts() if each.is_firing]
+    found = Counter[tuple[str, str, str]]()
     for start in range(0, len(alerts), ALERTS_AT_ONCE):
         for _, each in await _read(unit, alerts[start : start + ALERTS_AT_ONCE]):
             if covers(silence, each):

@@ -81,4 +81,4 @@ def _channels(routing: Routing, name: str, now: datetime) -> list[str]:
         if found in routing.named:
             raise UnknownRecipient(f"{found} has no channel; add one on the On call page")
         raise UnknownRecipient(f"nobody is currently on call for the schedule {found!r}")
-    return [channel for each in recipients for contact in each.contacts for channel in contact.channels]
+    return [channel for each in recipients for channel in each.channels]

@@ -122,7 +122,7 @@ class MergedTraces:
         """
         answers, gaps = await _all(source.traces(window) for source in self._sources)
         spans = (each for answer in answers for each in answer)
-        return _told(_first(spans, lambda span: (span.trace_id, span.span_id)), gaps)
+        return _told(first_of_each(spans, lambda span: (span.trace_id, span.span_id)), gaps)
 
 
 class MergedChanges:
@@ -238,7 +238,8 @@ def _told(read: Iterable[T], gaps: tuple[Gap, ...]) -> tuple[T, ...]:
     return Incomplete(read, gaps) if gaps else tuple(read)
 
 
-def _first(read: Iterable[T], key: Callable[[T], Hashable]) -> list[T]:
+def first_of_each(read: Iterable[T], key: Callable[[T], Hashable]) -> list[T]:
+    """Return the first item for each key, in order."""
     found: dict[Hashable, T] = {}
     for each in read:
         found.setdefault(key(each), each)

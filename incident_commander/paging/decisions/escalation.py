@@ -114,8 +114,8 @@ def _decisive(step: Step) -> list[list[str]]:
     At least one channel in each group must accept the page. If the step includes people, their channels form the only
     group. Reaching one person is then enough, and a message to a shared chat channel does not count.
     """
-    people = [channel for each in step if each.is_person for channel in _channels(each)]
-    return [people] if people else [_channels(each) for each in step]
+    people = [channel for each in step if each.is_person for channel in each.channels]
+    return [people] if people else [list(each.channels) for each in step]
 
 
 def _next_round_at(found: ChainProgress, pages: Sequence[QueuedPage], wait: timedelta) -> datetime | None:
@@ -130,10 +130,6 @@ def _next_round_at(found: ChainProgress, pages: Sequence[QueuedPage], wait: time
 def _repeated(step: Step) -> Step:
     """Return the step to use when the chain repeats: its people, or its shared channels if it has no people."""
     return tuple(each for each in step if each.is_person) or step
-
-
-def _channels(recipient: Recipient) -> list[str]:
-    return [channel for contact in recipient.contacts for channel in contact.channels]
 
 
 def _delivered_at(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> datetime | None:

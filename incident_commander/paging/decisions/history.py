@@ -9,7 +9,7 @@ from typing import cast
 from ...domain.alert import Severity, is_worse
 from ...domain.base import Digest, Fingerprint, JsonObject
 from ...domain.event import PAGER, EventKind
-from ...domain.findings import Diagnosis, Hypothesis, Location
+from ...domain.findings import Diagnosis, Hypothesis
 from ...domain.incident import ACKNOWLEDGER
 from ...domain.manual import Silence
 from ...domain.model_investigation import ModelInvestigation
@@ -234,17 +234,12 @@ class History:
         self.diagnosed_at, self.is_acting, place = fact.at, False, diagnosis.location
         self._diagnosed_cause = diagnosis.cause
         self.cause = cause_words(diagnosis.cause) if diagnosis.cause else ""
-        self.place = place_words(place) if place is not None and place.verdict != "inconclusive" else ""
+        self.place = f"an unknown fault in {place.service}" if place and place.verdict != "inconclusive" else ""
         if cause := diagnosis.cause:
             # A reason without a kind needs an update if the last message named only the failing service.
             self.cause_key = f"{'stated' if cause.fault == 'unknown' else cause.fault}/{cause.service}"
         else:
             self.cause_key = f"unknown/{place.service}" if place and self.place else ""
-
-
-def place_words(place: Location) -> str:
-    """Describe the failing service when the cause is unknown."""
-    return f"an unknown fault in {place.service}"
 
 
 def silences_in(fact: Fact) -> tuple[Silence, ...]:

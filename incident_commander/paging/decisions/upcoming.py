@@ -38,7 +38,9 @@ async def upcoming_page(
     for _ in range(MOST_STEPS):
         plan = page(incident, history, known, routing, silences, now)
         due = {each.channel for each in plan.due}
-        paged = (name for name in routing.named if name not in besides and not due.isdisjoint(_channels(routing, name)))
+        paged = (
+            name for name, each in routing.named.items() if name not in besides and due.intersection(each.channels)
+        )
         if names := tuple(paged):
             return UpcomingPage(names, now)
         known = known.updated({"paged": plan.paged})
@@ -56,7 +58,3 @@ async def upcoming_page(
                 return None
             now = plan.look_again_at
     return None
-
-
-def _channels(routing: Routing, name: str) -> list[str]:
-    return [channel for contact in routing.named[name].contacts for channel in contact.channels]

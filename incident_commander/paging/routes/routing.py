@@ -44,6 +44,10 @@ class Recipient:
         """Whether the recipient has a channel."""
         return bool(self.contacts[0].channels)
 
+    @property
+    def channels(self) -> tuple[str, ...]:
+        return tuple(channel for contact in self.contacts for channel in contact.channels)
+
 
 Step = tuple[Recipient, ...]
 
@@ -205,7 +209,7 @@ class Routing:
     def channels_of(self, *names: str) -> tuple[str, ...]:
         """Return all channels of the person who has one of these names. The result is empty if there is none."""
         person = self.person(*names)
-        return tuple(channel for contact in person.contacts for channel in contact.channels) if person else ()
+        return person.channels if person else ()
 
     def recipients(self, criteria: RouteCriteria, now: datetime) -> Recipients:
         """Return the initial channels and the escalation channels for an alert at the given time."""

@@ -6,7 +6,7 @@ https://prometheus.io/docs/prometheus/latest/querying/api/
 import asyncio
 import re
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain
 from typing import Literal, NamedTuple, Self
@@ -166,7 +166,7 @@ class PrometheusClient(JsonApi):
         """
         found: set[str] = set()
         warnings: Warnings = ()
-        for some in _short(selectors):
+        for some in batched(selectors, lambda each: len(f"&match%5B%5D={quote(each, safe='')}"), LONGEST_ADDRESS):
             asked = {"match[]": some, "start": f"{start:.3f}", "end": f"{end:.3f}"}
             answer = await self._ask(_NamesAnswer, "label/__name__/values", asked, method="GET")
             found.update(answer.data)
@@ -365,16 +365,15 @@ def _number(text: str) -> float:
         return float("nan")
 
 
-def _short(selectors: Sequence[str]) -> Iterator[list[str]]:
-    """Split selectors into batches that each fit in one URL."""
+def batched(texts: Sequence[str], length_of: Callable[[str], int], longest: int) -> Iterator[list[str]]:
+    """Split texts into batches whose total length is at most `longest`. A longer text is a batch of its own."""
     some: list[str] = []
     length = 0
-    for selector in selectors:
-        needed = len(quote(selector, safe="")) + len("&match%5B%5D=")
-        if some and length + needed > LONGEST_ADDRESS:
+    for text in texts:
+        if some and length + length_of(text) > longest:
             yield some
             some, length = [], 0
-        some.append(selector)
-        length += needed
+        some.append(text)
+        length += length_of(text)
     if some:
         yield some

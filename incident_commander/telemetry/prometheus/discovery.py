@@ -12,7 +12,7 @@ from ...domain.telemetry import Details, Gap, Suspect
 from ...domain.texts.messages import some_of
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
-from .client import Metadata, PrometheusClient, RangeAnswer, partial_gaps
+from .client import Metadata, PrometheusClient, RangeAnswer, batched, partial_gaps
 from .families import Labels, Scraped, common_labels, comparable, instance_of, target_of
 from .instances import read_instances
 from .metrics import KEPT_SECONDS, KNOWN_SECONDS, Server
@@ -167,7 +167,7 @@ class Discovery:
             selectors=tuple(f"{{{self._match},{matchers},{_WANTED}}}" for matchers, _ in batches),
             names=names,
             instances=len({instance_of(each) for each in own} - {""}),
-            limits=frozenset(next(_short([name for name in sorted(chosen) if _is_limit(name, metadata)]))),
+            limits=frozenset(next(_short([name for name in sorted(chosen) if _is_limit(name, metadata)]), ())),
             common=common_labels(own),
             exporters=exporters,
             gaps=tuple(gaps),
@@ -249,12 +249,4 @@ def _batches(
 
 
 def _short(names: Sequence[str]) -> Iterator[list[str]]:
-    some: list[str] = []
-    length = 0
-    for name in names:
-        if some and length + len(name) > LONGEST_NAMES:
-            yield some
-            some, length = [], 0
-        some.append(name)
-        length += len(name) + 1
-    yield some
+    return batched(names, lambda name: len(name) + 1, LONGEST_NAMES + 1)  # the last name has no separator

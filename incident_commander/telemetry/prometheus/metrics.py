@@ -12,6 +12,7 @@ from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
 from ..json_api import ApiError
+from ..merging import first_of_each
 from ..source import metric_gaps
 from ..ttl_cache import TtlCache
 from .client import PARTIAL_REMEDY, PrometheusClient, RangeAnswer, RangeSeries, Warnings, partial_gaps
@@ -221,7 +222,8 @@ class PrometheusMetrics:
             gaps = (*gaps, *partial_gaps("metrics", server.warnings))
         if server.pace.ahead:
             gaps = (*gaps, self._skewed(server.pace.ahead))
-        series = tuple(_once(each for answer in answers for each in answer.series))
+        read = (each for answer in answers for each in answer.series)
+        series = tuple(first_of_each(read, lambda each: (each.service, each.metric)))
         if answers and all(answer.failed for answer in answers):
             raise SourceUnavailable(*gaps)
         return Incomplete(series, gaps) if gaps else series
@@ -343,12 +345,3 @@ def _preferred(answer: RangeAnswer, query: _Query) -> dict[tuple[str, str], list
             ranks[rank] for rank in sorted(ranks) if 2 * max(each.values.size for each in ranks[rank]) >= most
         )
     return found
-
-
-def _once(series: Iterable[MetricSeries]) -> Iterator[MetricSeries]:
-    """Yield only the first series for each service and metric."""
-    known: set[tuple[ServiceName, str]] = set()
-    for each in series:
-        if (each.service, each.metric) not in known:
-            known.add((each.service, each.metric))
-            yield each

@@ -8,17 +8,8 @@ from pydantic import Field
 from ....aws import Pascal
 from ....domain.base import Value
 from ....domain.plan import Action
-from ..operation import (
-    Call,
-    Impossible,
-    Operation,
-    Operations,
-    Progress,
-    WholeService,
-    multiplied,
-    unknown,
-    within,
-)
+from ...journal import Impossible, Progress
+from ..operation import Call, Operation, Operations, WholeService, multiplied, unknown, within
 
 _SERVING = ("available", "storage-optimization")
 
