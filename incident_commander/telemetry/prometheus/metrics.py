@@ -3,15 +3,17 @@
 import asyncio
 import re
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
+from typing import NamedTuple
 
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, MetricSeries, Topology, Window
-from ...domain.texts.messages import some_of
 from ..json_api import ApiError
+from ..merging import first_of_each
+from ..source import metric_gaps
 from ..ttl_cache import TtlCache
 from .client import PARTIAL_REMEDY, PrometheusClient, RangeAnswer, RangeSeries, Warnings, partial_gaps
 from .cloudwatch import by_exact_names, pattern_selectors
@@ -76,8 +78,7 @@ class _Query:
     reach: float = 0.0
 
 
-@dataclass(frozen=True, slots=True)
-class _Trouble:
+class _Trouble(NamedTuple):
     """A problem with the response to one query."""
 
     metric: str
@@ -216,12 +217,13 @@ class PrometheusMetrics:
                 answers.append(
                     _QueryResult((), (_Trouble(query.metric, late, "restrict it by IC_PROMETHEUS_MATCH"),), True)
                 )
-        gaps = tuple(_gaps([trouble for answer in answers for trouble in answer.troubles]))
+        gaps = tuple(metric_gaps(trouble for answer in answers for trouble in answer.troubles))
         if not any(gap.remedy == PARTIAL_REMEDY for gap in gaps):
             gaps = (*gaps, *partial_gaps("metrics", server.warnings))
         if server.pace.ahead:
             gaps = (*gaps, self._skewed(server.pace.ahead))
-        series = tuple(_once(each for answer in answers for each in answer.series))
+        read = (each for answer in answers for each in answer.series)
+        series = tuple(first_of_each(read, lambda each: (each.service, each.metric)))
         if answers and all(answer.failed for answer in answers):
             raise SourceUnavailable(*gaps)
         return Incomplete(series, gaps) if gaps else series
@@ -343,21 +345,3 @@ def _preferred(answer: RangeAnswer, query: _Query) -> dict[tuple[str, str], list
             ranks[rank] for rank in sorted(ranks) if 2 * max(each.values.size for each in ranks[rank]) >= most
         )
     return found
-
-
-def _once(series: Iterable[MetricSeries]) -> Iterator[MetricSeries]:
-    """Yield only the first series for each service and metric."""
-    known: set[tuple[ServiceName, str]] = set()
-    for each in series:
-        if (each.service, each.metric) not in known:
-            known.add((each.service, each.metric))
-            yield each
-
-
-def _gaps(troubles: Sequence[_Trouble]) -> Iterator[Gap]:
-    """Yield one gap for each reason for failure, listing the affected metrics."""
-    metrics: dict[tuple[str, str], list[str]] = {}
-    for trouble in troubles:
-        metrics.setdefault((trouble.reason, trouble.remedy), []).append(trouble.metric)
-    for (reason, remedy), names in metrics.items():
-        yield Gap(signal="metrics", reason=f"{some_of(list(dict.fromkeys(names)), _NAMED)}: {reason}", remedy=remedy)
