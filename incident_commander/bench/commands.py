@@ -232,6 +232,22 @@ def paging(postgresql: PostgreSql = False, as_json: Json = False) -> None:
 
 
 @app.command()
+def investigations(
+    incidents: Annotated[int, typer.Option(min=8, max=5000, help="How many incidents to open for each worker.")] = 32,
+    kill_leader: Annotated[bool, typer.Option("--kill-leader", help="Kill the leader instead of a follower.")] = False,
+    as_json: Json = False,
+) -> None:
+    """Measure the investigations a minute of one and of three workers on PostgreSQL, and kill one of the three."""
+    from .chaos.servers import NotInstalled
+    from .investigations import investigation_figures
+
+    try:
+        _print(investigation_figures(incidents, kill_leader=kill_leader), as_json)
+    except NotInstalled as error:
+        raise typer.BadParameter(f"A program was not found; {error}") from error
+
+
+@app.command()
 def doors(server: Server = None, as_json: Json = False) -> None:
     """Measure how fast each alert endpoint stores and answers an alert. The test alerts are stored on the server."""
     from .endpoints import endpoint_figures

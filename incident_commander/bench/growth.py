@@ -93,7 +93,7 @@ async def measure_growth(
     later = [AFTER[-1] + THEN_EVERY * number for number in range(1, _SETTLING_CHECKS + half_hours + 1)]
     with tempfile.TemporaryDirectory(prefix="incident-commander-growth-") as name, contextlib.ExitStack() as stack:
         folder = Path(name)
-        url = stack.enter_context(_prometheus(folder, services, began, later[-1])) if prometheus else ""
+        url = stack.enter_context(preloaded_prometheus(folder, services, began, later[-1])) if prometheus else ""
         given = {"data_dir": folder / "data", "database_url": database_url, "prometheus_url": url}
         settings = Settings.model_construct().model_copy(update=given)  # whatever the environment variables say
         async with running(build(settings)) as commander:
@@ -188,7 +188,7 @@ def _size(url: str) -> int:
 
 
 @contextlib.contextmanager
-def _prometheus(folder: Path, services: Sequence[str], began: datetime, lasts: timedelta) -> Iterator[str]:
+def preloaded_prometheus(folder: Path, services: Sequence[str], began: datetime, lasts: timedelta) -> Iterator[str]:
     """Start a Prometheus server that is preloaded with the samples for the whole measurement, and yield its URL."""
     if not (shutil.which("prometheus") and shutil.which("promtool")):
         raise NotInstalled("install prometheus")

@@ -52,7 +52,7 @@ def measure_large_body(
     before = {process: _peak_mb(process) for process in processes}
     slowest = 0.0
     with httpx.Client(base_url=product.url, timeout=ANSWER_SECONDS) as client, ThreadPoolExecutor(at_once) as senders:
-        cpu_before, began = _cpu_seconds(processes), time.perf_counter()
+        cpu_before, began = cpu_seconds(processes), time.perf_counter()
         sent = [senders.submit(client.post, path, content=body) for _ in range(at_once)]
         while wait(sent, PROBE_PAUSE_SECONDS).not_done:
             slowest = max(slowest, client.get("/health/live").elapsed.total_seconds())
@@ -63,14 +63,15 @@ def measure_large_body(
         statuses=tuple(answer.status_code for answer in answers),
         problem="" if answers[0].is_success else answers[0].json().get("fault", answers[0].json()["error"])["problem"],
         wall_seconds=wall_seconds,
-        cpu_seconds=_cpu_seconds(processes) - cpu_before,
+        cpu_seconds=cpu_seconds(processes) - cpu_before,
         memory_before_mb=before[largest],
         peak_memory_mb=_peak_mb(largest),
         slowest_probe_seconds=slowest,
     )
 
 
-def _cpu_seconds(processes: list[Path]) -> float:
+def cpu_seconds(processes: list[Path]) -> float:
+    """Return the CPU time that some processes, given as folders in /proc, have used."""
     fields = [(process / "stat").read_text().rpartition(") ")[2].split() for process in processes]
     return sum(int(each[11]) + int(each[12]) for each in fields) / os.sysconf("SC_CLK_TCK")
 

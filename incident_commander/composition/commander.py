@@ -21,6 +21,8 @@ from ..response.manual import ManualControl
 from ..response.model_investigations import ModelQueue
 from ..response.people.permission import Permission
 from ..response.slack.questions import SlackAsking
+from ..response.spreading.dispatcher import Dispatcher
+from ..response.stages import Stages
 from ..response.voting import Voters
 from ..response.workers import Workers
 from ..risks.scan import Scanner
@@ -47,7 +49,9 @@ class Commander:
     leadership: Leadership
     company: PracticeCompany
     intake: Intake
+    stages: Stages
     lifecycle: Lifecycle
+    dispatcher: Dispatcher
     follow_up: FollowUp
     manual: ManualControl
     operations: Operations

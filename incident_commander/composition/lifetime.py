@@ -20,7 +20,7 @@ from ..process import installation_id
 from ..response import expiry
 from ..risks import notices as risk_notices
 from ..store import migrate
-from . import optional
+from . import optional, spreading
 from .commander import Commander
 
 TIDY_SECONDS = 1.0
@@ -82,6 +82,7 @@ async def running(commander: Commander, *, wait: bool = True) -> AsyncIterator[C
         stack.push_async_callback(commander.sources.close)
         stack.push_async_callback(commander.company.close)
         investigations = optional.Investigations(commander, installation_id(settings.data_dir), TIDY_SECONDS)
+        jobs.append(partial(spreading.follow, commander))
         duties = partial(_leading, commander, investigations.run)
         watch = partial(leadership.watch, commander.notifications.is_stalled)
         async with (

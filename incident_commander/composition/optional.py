@@ -11,6 +11,7 @@ from ..operating.optional_parts import keep_running
 from ..operating.traces import tracing
 from ..store.upkeep.workflow_database import workflow_problem
 from ..telemetry.sources import REFRESH_SECONDS
+from . import spreading
 from .commander import Commander
 
 _NO_INVESTIGATIONS = "Alerts are still accepted and paged, but incidents are not investigated."
@@ -67,6 +68,7 @@ class Investigations:
             lambda: follow_up.watch(commander.sources),
             every(REFRESH_SECONDS, commander.sources.refresh),
             every(retention.EVERY_SECONDS, lifecycle.engine.forget),
+            partial(spreading.dispatch, commander),
         ]
         if commander.model_queue is not None:
             jobs.append(commander.model_queue.run)

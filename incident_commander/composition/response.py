@@ -1,7 +1,7 @@
 """Creates the services that take an incident from its first alert to its postmortem."""
 
 import hashlib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING
@@ -27,6 +27,7 @@ from ..response.memory import LocalMemory
 from ..response.quarantine import Quarantine
 from ..response.recheck import Recheck
 from ..response.same_cause import SameCause
+from ..response.spreading.dispatcher import Dispatcher
 from ..response.stages import Stages
 from ..response.trust import Trust
 from ..response.workflows.queue import InvestigationQueue
@@ -47,6 +48,7 @@ class Response:
     queues: "SqsConsumers | None"
     stages: Stages
     lifecycle: Lifecycle
+    dispatcher: Dispatcher
     follow_up: FollowUp
     memory: LocalMemory
     learning: Learning
@@ -66,14 +68,16 @@ def build_response(base: Foundation, environments: AllEnvironments, models: Mode
     assessor = Assessor(database, environments.connections.environment, settings.cost_file, names.values(), exports)
     environments.connections.listeners.append(assessor.use)
     memory, learning = LocalMemory(database, mode), Learning(database)
-    stages = _stages(base, environments, models, intake, assessor, memory, learning)
     workflows = workflow_url(settings.resolved_workflow_database_url(), with_limits=True)
     waiting = InvestigationQueue(settings.concurrent_investigations, lambda: intake.in_storm)
+    dispatcher = Dispatcher(database, workflows, waiting)
+    stages = _stages(base, environments, models, intake, assessor, memory, learning)
+    stages = replace(stages, read_elsewhere=dispatcher.read)
     drive = PracticeDriver(database, environments.company).drive
     lifecycle = Lifecycle(database, environments, stages, drive, workflows, waiting, partial(paced, database))
     follow_up = FollowUp(database, lifecycle.take_turn, changed=Recheck(stages, environments).change)
     queues = consumers(settings, intake)
-    return Response(intake, queues, stages, lifecycle, follow_up, memory, learning, assessor, exports)
+    return Response(intake, queues, stages, lifecycle, dispatcher, follow_up, memory, learning, assessor, exports)
 
 
 def _stages(

@@ -17,6 +17,7 @@ from ..domain.texts import wording as text
 from .authorisation import refusal
 from .last_check import Conditions, conditions_of, last_check, note_check
 from .observe import has_telemetry
+from .readings import Reading, examine
 from .snapshots import renew_snapshot
 from .stage_context import load_record
 from .stages import Stages
@@ -63,8 +64,11 @@ class Recheck:
         if change := _in_conditions(before.conditions, conditions) or _in_installation(events, last):
             return change
         try:
-            case = await self.stages.case_at(record, environment, now)
-            change = await self._in_findings(record, last.diagnosis, case, environment, silenced=conditions.silenced)
+            reading = await self.stages.read_elsewhere(incident_id, now, "recheck")
+            case = await self.stages.case_with(reading, record, environment, now)
+            change = await self._in_findings(
+                record, last.diagnosis, case, environment, reading, silenced=conditions.silenced
+            )
         except Exception:  # noqa: BLE001 - an investigation goes on without a failing agent, and records its error
             _log.exception("incident=<%s> | could not be compared with its last investigation", incident_id)
             return "The current state could not be compared with the last investigation."
@@ -74,17 +78,24 @@ class Recheck:
         return change
 
     async def _in_findings(
-        self, record: IncidentRecord, then: Diagnosis, case: Case, environment: Environment, *, silenced: bool
+        self,
+        record: IncidentRecord,
+        then: Diagnosis,
+        case: Case,
+        environment: Environment,
+        reading: Reading | None,
+        *,
+        silenced: bool,
     ) -> str:
         stages, last = self.stages, record.newest_investigation
-        found = (await stages.analysts.examine(diagnosis.examine, case)).value.diagnosis
+        found = (await examine(stages.analysts, diagnosis.examine, case, reading)).value.diagnosis
         if change := _in_diagnosis(then, found):
             return change
         if stages.same_cause is not None and await stages.same_cause.other(record.incident, found):
             return "Another incident has the same cause."
         if not has_telemetry(environment):
             return ""
-        if change := await self._in_predictions(last, found, case):
+        if change := await self._in_predictions(last, found, case, reading):
             return change
         proposal = (await stages.analysts.examine(resolution.propose, case, found, stages.catalogue)).value
         plans = candidates(proposal.plans, case.observations, environment)
@@ -106,10 +117,10 @@ class Recheck:
             else "A different policy rule now applies."
         )
 
-    async def _in_predictions(self, last: IncidentRecord, found: Diagnosis, case: Case) -> str:
+    async def _in_predictions(self, last: IncidentRecord, found: Diagnosis, case: Case, reading: Reading | None) -> str:
         known = {(each.service, each.metric) for each in last.predictions}
         involved = {*last.incident.services, *(found.blast_radius if found.cause else ())}
-        for each in (await self.stages.analysts.examine(prediction.examine, case)).value.predictions:
+        for each in (await examine(self.stages.analysts, prediction.examine, case, reading)).value.predictions:
             is_new = each.service in involved and (each.service, each.metric) not in known
             if is_new and each.probability >= LIKELY_PREDICTION:
                 return f"There is a new prediction for the {text.metric_text(each.metric)} of {each.service}."

@@ -21,6 +21,7 @@ from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap
 from ..ingest.heartbeats import is_trial
 from ..store import Database, Unit
+from .readings import Reading
 
 Next = Literal["go_on", "ask", "again", "stop"]
 """The step after a stage: the next stage, a wait for a person's answer, another round of voting, or the end."""
@@ -46,6 +47,7 @@ class StageContext:
         began_at: When the stage began, on the incident's clock; a repeated stage keeps its original start time.
         round: The round of voting that the stage belongs to; 1 for a stage that runs once.
         gaps: The telemetry that the stage could not read.
+        reading: The telemetry that another worker read for the stage, or None if the leader reads it.
         error: Why the stage was skipped, or empty if it was not.
         quiet: Whether the stage's updates are recorded without being sent.
     """
@@ -67,6 +69,7 @@ class StageContext:
         self.round = round
         self._prefix = f"{record.incident.id}/{stage}{f'/{round}' if round > 1 else ''}{part}"
         self.gaps: tuple[Gap, ...] = ()
+        self.reading: Reading | None = None
         self.error = ""
         self.quiet = False
         self._database = database

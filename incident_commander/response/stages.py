@@ -14,6 +14,7 @@ from ..agents.cures import identity
 from ..agents.supported import candidates
 from ..consensus.deliberation import BALLOT_LIFE, following, open_poll
 from ..consensus.tally import tally
+from ..domain.alert import Alert
 from ..domain.ballot import Certificate, QuorumRule, Round, Tally
 from ..domain.base import Digest
 from ..domain.findings import Diagnosis
@@ -47,6 +48,7 @@ from .observe import NO_TELEMETRY, has_telemetry, observe, wave_began
 from .people.hints import with_hints
 from .people.orders import order_refusal
 from .quarantine import Quarantine
+from .readings import Read, Reading, examine, no_reading
 from .risk_checks import risk_case
 from .same_cause import SameCause
 from .snapshots import extend_snapshot, renew_snapshot, take_snapshot
@@ -74,6 +76,7 @@ class Stages:
             investigations.
         learning: Provides the weights for diagnosing real incidents. If None, the default weights are used.
         model_investigations: Runs investigations by a language model. It is None if no model is configured.
+        read_elsewhere: Has another worker read and diagnose an incident, if the incident holds a slot of that worker.
     """
 
     database: Database
@@ -95,6 +98,7 @@ class Stages:
     configuration: str = ""
     learning: Learning | None = None
     model_investigations: ModelInvestigations | None = None
+    read_elsewhere: Read = no_reading
 
     async def detect(self, context: StageContext) -> Next:
         """Find the abnormal metrics, when they became abnormal, and whether they still are.
@@ -107,7 +111,7 @@ class Stages:
         if await context.is_test() or (self.advisor is None and await self._skips_vote(context)):
             return "go_on"
         case = await self._case(context)
-        done = await ask(context, "detection", case, self.analysts.examine(detection.examine, case))
+        done = await ask(context, "detection", case, examine(self.analysts, detection.examine, case, context.reading))
         if done is not None:
             await context.note(
                 "anomalies.detected",
@@ -462,22 +466,43 @@ class Stages:
         return answers
 
     async def _case(self, context: StageContext) -> Case:
-        """Return the case as of the start of the stage, so that a repeated stage sees the same data."""
-        case = await self.case_at(context.record, context.environment, context.began_at)
+        """Return the case as of the start of the stage, so that a repeated stage sees the same data.
+
+        If another worker has just read the telemetry for this investigation, that reading is used instead.
+        """
+        if context.incident.risk is None:
+            context.reading = await self.read_elsewhere(context.incident.id, context.began_at, "investigation")
+        case = await self.case_with(context.reading, context.record, context.environment, context.began_at)
         context.gaps = case.observations.gaps
         return case
 
     async def case_at(self, record: IncidentRecord, environment: Environment, now: datetime) -> Case:
         """Return the case, which is the data that the agents see about an incident, as of `now`."""
-        incident, found = record.incident, record.newest_investigation
+        incident = record.incident
         if incident.risk is not None:
             return await risk_case(incident, incident.risk, environment, now)
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
         observations, impact = await observe(environment, wave_began(incident, alerts), now, alerts)
-        incident, alerts = with_resource_names(incident, alerts, observations.topology)
+        return await self._case_of(record, environment, alerts, Reading(now, observations, impact))
+
+    async def case_with(
+        self, reading: Reading | None, record: IncidentRecord, environment: Environment, now: datetime
+    ) -> Case:
+        """Return the case with the telemetry of another worker's reading. Without a reading, this is `case_at`."""
+        if reading is None:
+            return await self.case_at(record, environment, now)
+        async with self.database.read() as unit:
+            alerts = await unit.alerts.of_incident(record.incident.id)
+        return await self._case_of(record, environment, alerts, reading)
+
+    async def _case_of(
+        self, record: IncidentRecord, environment: Environment, alerts: tuple[Alert, ...], reading: Reading
+    ) -> Case:
+        now, observations, found = reading.at, reading.observations, record.newest_investigation
+        incident, alerts = with_resource_names(record.incident, alerts, observations.topology)
         notices = environment.policy.notices(now)
-        case = Case(incident, alerts, observations, impact, now, notices, recalled=found.recalled)
+        case = Case(incident, alerts, observations, reading.impact, now, notices, recalled=found.recalled)
         if self.learning is not None and incident.traits.learns:
             case = replace(case, weights=tuple((w.rule, w.local) for w in (await self.learning.learned()).weights))
         made = record.latest("diagnosis.made")
@@ -490,7 +515,7 @@ class Stages:
         return with_hints(replace(case, plugins=environment.plugins, earlier=earlier), record.hints)
 
     async def _diagnosis(self, context: StageContext, case: Case) -> Diagnosis | None:
-        done = await ask(context, "diagnosis", case, self.analysts.examine(diagnosis.examine, case))
+        done = await ask(context, "diagnosis", case, examine(self.analysts, diagnosis.examine, case, context.reading))
         if done is not None and context.environment.traits.learns:
             async with self.database.write() as unit:
                 await keep_rows(unit, context.incident.id, done.diagnosis, done.rows)

@@ -1,4 +1,4 @@
-"""Starts and stops the workflow engine, which runs only on the leader, and resumes abandoned workflows."""
+"""Starts and stops the workflow engine, and resumes the leader's abandoned workflows."""
 
 import asyncio
 import contextlib
@@ -10,6 +10,7 @@ from contextvars import Context
 from datetime import UTC, datetime, timedelta
 from typing import ParamSpec
 
+import sqlalchemy
 from dbos import DBOS, DBOSClient, SetWorkflowID
 from dbos import error as dbos_error
 from sqlalchemy.exc import DBAPIError
@@ -17,7 +18,7 @@ from sqlalchemy.exc import DBAPIError
 from ...store.dialect import ABANDONED_MS
 from ...store.upkeep.outage import brief, is_outage
 from ...store.upkeep.workflow_database import check_workflow_file
-from ...store.url import make_folder, sqlite_file
+from ...store.url import blocking_url, make_folder, sqlite_file
 
 P = ParamSpec("P")
 Postponed = Callable[[Collection[str]], Awaitable[Collection[str]]]
@@ -45,6 +46,8 @@ _RESTART_SECONDS, _RESEND_SECONDS = 30.0, 0.25
 _THREADS = 64
 _LAUNCHER = ThreadPoolExecutor(1, "workflow-engine")
 """The thread that launches and stops DBOS, because both can block. A process has one DBOS, so they take turns."""
+_USERS: dict["Engine", bool] = {}
+"""The engines that use this process's DBOS or are waiting for it, and whether each is a leader's."""
 
 _log = logging.getLogger(__name__)
 
@@ -64,7 +67,16 @@ class Engine:
     @contextlib.asynccontextmanager
     async def running(self, executor_id: str, version: str, postponed: Postponed) -> AsyncIterator[None]:
         """Launch the engine in this event loop and resume unfinished workflows. Cancel running workflows on exit."""
+        async with self._launched(executor_id, version, None):
+            await _take_over(executor_id, version, postponed)
+            yield
 
+    def following(self, queue: str, version: str, schema: str) -> contextlib.AbstractAsyncContextManager[None]:
+        """Launch the engine on a separate schema, to run only the workflows in one queue."""
+        return self._launched(queue, version, schema)
+
+    @contextlib.asynccontextmanager
+    async def _launched(self, executor_id: str, version: str, schema: str | None) -> AsyncIterator[None]:
         def launch() -> DBOS:
             make_folder(self.url)
             if self._has_failed:  # DBOS itself would launch on a partly damaged file
@@ -78,18 +90,24 @@ class Engine:
                     "log_level": "WARNING",
                     "sys_db_idle_transaction_timeout_sec": ABANDONED_MS / 1000,
                     "db_engine_kwargs": _engine_options(self.url),
+                    "dbos_system_schema": schema or "dbos",
+                    "use_listen_notify": schema is None,
                 }
             )
+            if schema:
+                DBOS.listen_queues([executor_id])
             DBOS.launch()
             return dbos
 
         self._loop = asyncio.get_running_loop()
+        _USERS[self] = schema is None
         try:
+            while schema is None and not all(_USERS.values()):  # noqa: ASYNC110 - the follower may be in another loop
+                await asyncio.sleep(_RESEND_SECONDS / 10)
             dbos = await self._loop.run_in_executor(_LAUNCHER, launch)
             # DBOS has no public way to resume workflows in the event loop of a thread that did not launch it.
             dbos._background_event_loop.set_main_loop()
             self.launched, self._failure, self._has_failed = True, None, False
-            await _take_over(executor_id, version, postponed)
             yield
         except Exception:
             self._has_failed = True
@@ -100,7 +118,10 @@ class Engine:
                 if self._tasks:
                     await asyncio.wait(tuple(self._tasks), timeout=_STOP_SECONDS)
             finally:  # also if the wait is cancelled, or the next launch would find the old engine still running
-                await _destroy()
+                try:
+                    await _destroy()
+                finally:
+                    del _USERS[self]
 
     def halt(self) -> None:
         """Cancel the running workflows and start no new ones.
@@ -149,7 +170,7 @@ class Engine:
         """
 
         def as_client() -> None:
-            client = DBOSClient(system_database_url=self.url, application_name=_NAME, retry_connection_errors=False)
+            client = client_of(self.url)
             try:
                 client.send(workflow, message, topic)
             finally:
@@ -213,6 +234,28 @@ class Engine:
             status=finished, end_time=before.isoformat(), limit=200, load_input=False, load_output=False
         ):
             await DBOS.delete_workflows_async([each.workflow_id for each in old])
+
+
+def is_needed_by_leader() -> bool:
+    """Return whether a leader in this process uses DBOS or is waiting for it. A follower must then stop its engine."""
+    return any(_USERS.values())
+
+
+def client_of(url: str, schema: str = "dbos", connections: sqlalchemy.Engine | None = None) -> DBOSClient:
+    """Return a client that connects at its first use. The caller must destroy it."""
+    return DBOSClient(
+        system_database_url=url,
+        system_database_engine=connections,
+        dbos_system_schema=schema,
+        application_name=_NAME,
+        retry_connection_errors=False,
+        lazy=True,
+    )
+
+
+def connections_to(url: str) -> sqlalchemy.Engine:
+    """Return a connection pool with the same time limits as the engine's own."""
+    return sqlalchemy.create_engine(blocking_url(url), pool_pre_ping=True, **_engine_options(url) or {})
 
 
 def _engine_options(url: str) -> dict[str, object] | None:

@@ -1,15 +1,15 @@
 """Decides when each real incident is worked on: the most severe first, and only a few at once.
 
-The queue is in memory. After a restart it is filled again from the ledger, which shows the outstanding work. The
-workflow engine's own queues are not used; see docs/development/architecture.md for the reasons.
+The queue is in memory. After a restart it is filled again from the ledger, which shows the outstanding work. Each turn
+takes a slot of the leader or, if those are in use, of another worker; see docs/development/architecture.md.
 """
 
 import asyncio
 import contextlib
 import math
 import time
-from collections.abc import Callable, Coroutine
-from dataclasses import dataclass
+from collections.abc import Callable, Coroutine, Mapping
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from prometheus_client import Gauge
@@ -17,6 +17,7 @@ from prometheus_client import Gauge
 from ...domain.alert import SEVERITIES
 from ...domain.base import IncidentId
 from ...store.backlog import Waiting
+from ..readings import Purpose, Reading
 
 PRECEDENCE_SECONDS = 5.0
 """The longest time that one investigation can make less urgent investigations wait.
@@ -52,10 +53,19 @@ class Rank(NamedTuple):
 
 
 @dataclass(slots=True)
-class _Turn:
+class Turn:
+    """An incident's use of a slot.
+
+    Attributes:
+        worker: The follower whose slot it is, or an empty string for the leader.
+        readings: What that follower has delivered, or None for a reading that it failed to deliver.
+    """
+
     rank: Rank
     began: float
     task: asyncio.Task[None]
+    worker: str
+    readings: dict[Purpose, Reading | None] = field(default_factory=dict)
 
 
 class InvestigationQueue:
@@ -65,14 +75,18 @@ class InvestigationQueue:
         at_once: An incident waits while this many incidents of equal or higher priority are being investigated.
             Incidents of lower priority do not count, because they pause at their next stage.
         in_storm: Whether alerts are arriving so fast that the event loop must be kept free to receive them.
+
+    Attributes:
+        offered: The number of additional slots that each follower offers.
     """
 
     def __init__(self, at_once: int, in_storm: Callable[[], bool] = lambda: False) -> None:
+        self.offered: Mapping[str, int] = {}
         self._at_once = at_once
         self._in_storm = in_storm
         self._waiting: dict[IncidentId, Rank] = {}
-        self._turns: dict[IncidentId, _Turn] = {}
-        self._last: _Turn | None = None
+        self._turns: dict[IncidentId, Turn] = {}
+        self._last: Turn | None = None
         self._storm_pause_ends = -math.inf
         self._changed = asyncio.Event()
 
@@ -89,14 +103,18 @@ class InvestigationQueue:
             turn.rank = min(turn.rank, rank)
         self._changed.set()
 
+    def turn_of(self, incident_id: IncidentId) -> Turn | None:
+        """Return an incident's turn, or None if it holds no slot."""
+        return self._turns.get(incident_id)
+
     async def run(self, work: Work) -> None:
         """Call `work` for each incident in queue order, until cancelled. `work` must handle its own errors."""
         self._changed = asyncio.Event()
         try:
             while True:
                 self._changed.clear()
-                while (incident_id := self._next()) is not None:
-                    self._begin(incident_id, work)
+                while (following := self._next()) is not None:
+                    self._begin(*following, work)
                 _WAITING.set(len(self._waiting))
                 with contextlib.suppress(TimeoutError):
                     async with asyncio.timeout(_RECHECK_SECONDS if self._waiting else None):
@@ -115,25 +133,33 @@ class InvestigationQueue:
         while (turn := self._turns.get(incident_id)) and self._is_outranked(turn.rank):  # noqa: ASYNC110 - also by time
             await asyncio.sleep(_RECHECK_SECONDS)
 
-    def _next(self) -> IncidentId | None:
-        """Return the next incident that may be investigated, or None if all must wait."""
+    def _next(self) -> tuple[IncidentId, str] | None:
+        """Return the next incident that may be investigated and the worker for it, or None if all must wait."""
         ready = (each for each in self._waiting if each not in self._turns)
         first = min(ready, key=self._waiting.__getitem__, default=None)
         if first is None:
             return None
         rank = self._waiting[first]
-        if self._is_outranked(rank) or sum(turn.rank <= rank for turn in self._turns.values()) >= self._at_once:
+        if self._is_outranked(rank) or (worker := self._free_worker(rank)) is None:
             return None
         paused = self._last is not None and self._last.rank <= rank and time.monotonic() < self._storm_pause_ends
-        return None if paused and self._in_storm() else first
+        return None if paused and self._in_storm() else (first, worker)
+
+    def _free_worker(self, rank: Rank) -> str | None:
+        """Return the leader if it has a free slot, or else the follower with the most free slots, or else None."""
+        turns = self._turns.values()
+        if sum(turn.rank <= rank and not turn.worker for turn in turns) < self._at_once:
+            return ""
+        free = {name: slots - sum(turn.worker == name for turn in turns) for name, slots in self.offered.items()}
+        return max((name for name in free if free[name] > 0), key=free.__getitem__, default=None)
 
     def _is_outranked(self, rank: Rank) -> bool:
         recent = time.monotonic() - PRECEDENCE_SECONDS
         return any(turn.rank < rank and turn.began > recent for turn in self._turns.values())
 
-    def _begin(self, incident_id: IncidentId, work: Work) -> None:
+    def _begin(self, incident_id: IncidentId, worker: str, work: Work) -> None:
         task = asyncio.create_task(work(incident_id), name=f"investigate {incident_id}")
-        self._last = self._turns[incident_id] = _Turn(self._waiting.pop(incident_id), time.monotonic(), task)
+        self._last = self._turns[incident_id] = Turn(self._waiting.pop(incident_id), time.monotonic(), task, worker)
         self._storm_pause_ends = self._last.began + LONGEST_STORM_PAUSE_SECONDS
         task.add_done_callback(lambda _: self._end(incident_id))
 

@@ -1,0 +1,63 @@
+"""Runs a worker's part in spreading investigations, which is only done on PostgreSQL."""
+
+import asyncio
+from collections.abc import Callable
+from datetime import datetime
+
+from ..domain.base import IncidentId
+from ..operating.jobs import every, in_background
+from ..operating.optional_parts import keep_running
+from ..response.readings import Purpose, Reading
+from ..response.spreading.follower import NO_WORK, PART, Follower
+from ..response.spreading.reader import read_incident
+from ..response.spreading.terms import Terms
+from ..response.workflows.engine import is_needed_by_leader
+from ..store.url import sqlite_file
+from .commander import Commander
+
+CHECK_SOURCES_SECONDS = 30.0
+"""How often a follower that takes no work tests its sources again."""
+_ROLE_SECONDS = 0.1
+
+
+async def dispatch(commander: Commander) -> None:
+    """Hand work to the followers until cancelled. Only the leader calls this."""
+    if _is_possible(commander):
+        await commander.dispatcher.run(await asyncio.to_thread(Terms.of, commander.settings), commander.sources)
+
+
+async def follow(commander: Commander) -> None:
+    """Take work from the leader whenever this worker is not the leader, until cancelled."""
+    if not _is_possible(commander):
+        return
+    settings, sources, problems = commander.settings, commander.sources, commander.leadership.problems
+
+    async def read(incident_id: IncidentId, now: datetime, purpose: Purpose) -> Reading:
+        await sources.reload()  # the leader may have reacted to a change on the Setup page already
+        return await read_incident(commander.stages, sources.environment, incident_id, now, purpose)
+
+    url = commander.lifecycle.engine.url
+    follower = Follower(commander.database, url, settings.concurrent_investigations, sources, read, problems)
+
+    async def part(started: Callable[[], None]) -> None:
+        await follower.run(await asyncio.to_thread(Terms.of, settings), started)
+
+    async def work() -> None:
+        await keep_running(PART, part, f"{NO_WORK} Its queue cannot be used ({{}}).".format, problems)
+
+    async def check_again() -> None:
+        if any(each.state in ("degraded", "down") for each in sources.seen()):
+            await sources.check()
+
+    async def until(*, leads: bool) -> None:
+        while (commander.leadership.leads or is_needed_by_leader()) != leads:  # noqa: ASYNC110 - there is no event
+            await asyncio.sleep(_ROLE_SECONDS)
+
+    while True:
+        await until(leads=False)
+        async with in_background(work, every(CHECK_SOURCES_SECONDS, check_again)):
+            await until(leads=True)
+
+
+def _is_possible(commander: Commander) -> bool:
+    return commander.database.file is None and sqlite_file(commander.lifecycle.engine.url) is None

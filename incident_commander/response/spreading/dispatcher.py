@@ -1,0 +1,126 @@
+"""Hands the reading of incidents to the followers' queues, and takes it back if a follower does not deliver."""
+
+import asyncio
+import logging
+import secrets
+import time
+from datetime import datetime, timedelta
+from typing import cast
+
+from dbos import DBOSClient, EnqueueOptions
+from prometheus_client import Counter
+from sqlalchemy import inspect
+
+from ...domain.base import IncidentId
+from ...store import Database
+from ...store.upkeep.outage import brief
+from ...telemetry.source import SourceGroup
+from ..readings import Purpose, Reading
+from ..workflows.engine import client_of, connections_to
+from ..workflows.queue import InvestigationQueue
+from .offers import OFFER, READ, SCHEMA, VERSION, Offer, store_terms
+from .terms import Terms
+
+SILENT_SECONDS = 5.0
+"""How long a follower may fail to renew its offer, or to start a reading, before the leader takes its work back."""
+LONGEST_READING_SECONDS = 60.0
+FRESH = timedelta(seconds=60)
+"""A stage that begins this long after a reading does not reuse it, but reads the telemetry again."""
+FORGOTTEN_SECONDS = 60.0
+"""How long a follower may be silent before its offer and its queue are deleted."""
+_LOOK_SECONDS, _POLL_SECONDS = 1.0, 0.15
+
+_READINGS = Counter("ic_shared_readings", "Readings that the leader handed to other workers", ["outcome"])
+_log = logging.getLogger(__name__)
+
+
+class Dispatcher:
+    """The leader's side of the followers' queues. Until `run` is called, it hands out nothing."""
+
+    def __init__(self, database: Database, url: str, queue: InvestigationQueue) -> None:
+        self._database, self._url, self._queue = database, url, queue
+        self._client: DBOSClient | None = None
+        self._heard: dict[str, tuple[int, float]] = {}
+        self._awaited: set[str] = set()
+
+    async def run(self, own: Terms, sources: SourceGroup) -> None:
+        """Tell the queue which slots the followers offer, until cancelled."""
+        connections = connections_to(self._url)
+        self._client = client = client_of(self._url, SCHEMA, connections)
+        self._heard, tidy_at = {}, 0.0
+        try:
+            # The first follower creates the schema.
+            while not await asyncio.to_thread(lambda: inspect(connections).has_table("queues", SCHEMA)):  # noqa: ASYNC110
+                await asyncio.sleep(_LOOK_SECONDS)
+            while True:
+                await self._look(client, own.with_sources(sources.seen()))
+                if time.monotonic() > tidy_at:
+                    tidy_at = time.monotonic() + FORGOTTEN_SECONDS
+                    await self._tidy(client)
+                await asyncio.sleep(_LOOK_SECONDS)
+        finally:
+            self._client, self._queue.offered = None, {}
+            client.destroy()
+            connections.dispose()
+
+    async def read(self, incident_id: IncidentId, now: datetime, purpose: Purpose) -> Reading | None:
+        """Return the reading of the follower whose slot the incident holds, or None if the leader must read."""
+        turn = self._queue.turn_of(incident_id)
+        if turn is None or not turn.worker or self._client is None:
+            return None
+        if purpose not in turn.readings:
+            turn.readings[purpose] = await self._hand_out(self._client, turn.worker, incident_id, now, purpose)
+        reading = turn.readings[purpose]
+        return reading if reading and now - reading.at < FRESH else None
+
+    async def _hand_out(
+        self, client: DBOSClient, worker: str, incident_id: IncidentId, now: datetime, purpose: Purpose
+    ) -> Reading | None:
+        name = f"{READ}/{incident_id}/{secrets.token_hex(4)}"
+        options = EnqueueOptions(workflow_name=READ, queue_name=worker, workflow_id=name, app_version=VERSION)
+        reading = None
+        self._awaited.add(name)
+        try:
+            async with asyncio.timeout(LONGEST_READING_SECONDS):
+                await client.enqueue_async(options, incident_id, now, purpose)
+                reading = await self._result(client, worker, name)
+                await client.delete_workflow_async(name)  # so that a late result has nowhere to go
+        except Exception as error:  # noqa: BLE001 - the leader can always do the work itself
+            _log.warning("incident=<%s>, error=<%s> | another worker could not read it", incident_id, brief(error))
+        finally:
+            self._awaited.remove(name)
+        _READINGS.labels("delivered" if reading else "taken_back").inc()
+        return reading
+
+    async def _result(self, client: DBOSClient, worker: str, name: str) -> Reading | None:
+        start_by = time.monotonic() + SILENT_SECONDS
+        while worker in self._queue.offered:
+            await asyncio.sleep(_POLL_SECONDS)
+            (found,) = await client.list_workflows_async(workflow_ids=[name], load_input=False)
+            if found.status == "SUCCESS":
+                return cast(Reading | None, found.output)
+            if found.status != "PENDING" and (found.status != "ENQUEUED" or time.monotonic() > start_by):
+                break
+        _log.warning("worker=<%s>, workflow=<%s> | not delivered, so the leader does the work", worker, name)
+        return None
+
+    async def _look(self, client: DBOSClient, terms: Terms) -> None:
+        await store_terms(self._database, terms)
+        found = await client.list_workflows_async(name=OFFER, load_input=False, load_output=False)
+        offers = {each.workflow_id: Offer.model_validate(each.attributes or {}) for each in found}
+        # A follower is alive if its offer keeps changing, so the workers' clocks need not agree.
+        now, before, self._heard = time.monotonic(), self._heard, {}
+        for name, offer in offers.items():
+            beat, heard = before.get(name, (offer.beat, now - SILENT_SECONDS))
+            self._heard[name] = offer.beat, heard if beat == offer.beat else now
+        fit = {name: each.slots for name, each in offers.items() if each.slots and each.terms == terms.shared_digest()}
+        self._queue.offered = {name: n for name, n in fit.items() if now - self._heard[name][1] < SILENT_SECONDS}
+
+    async def _tidy(self, client: DBOSClient) -> None:
+        """Delete the readings that nobody is waiting for, and the offers and queues of followers that are gone."""
+        readings = await client.list_workflows_async(name=READ, load_input=False, load_output=False)
+        gone = [name for name, (_, heard) in self._heard.items() if time.monotonic() - heard > FORGOTTEN_SECONDS]
+        for name in gone:
+            await client.delete_queue_async(name)
+        if left := gone + [each.workflow_id for each in readings if each.workflow_id not in self._awaited]:
+            await client.delete_workflows_async(left)

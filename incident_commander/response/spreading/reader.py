@@ -1,0 +1,33 @@
+"""Does the read-only part of an investigation or a recheck on behalf of the leader."""
+
+from dataclasses import replace
+from datetime import datetime
+
+from ...agents import detection, diagnosis, prediction
+from ...domain.base import IncidentId
+from ...domain.ports import Environment
+from ...domain.record import IncidentRecord
+from ..memory import recall
+from ..readings import Purpose, Reading, examine
+from ..stage_context import load_record
+from ..stages import Stages
+
+
+async def read_incident(
+    stages: Stages, environment: Environment, incident_id: IncidentId, now: datetime, purpose: Purpose
+) -> Reading:
+    """Read an incident's telemetry, and ask the agents that the leader would ask first. Nothing is stored."""
+    record = await load_record(stages.database, incident_id)
+    case = await stages.case_at(record, environment, now)
+    reading = Reading(now, case.observations, case.impact)
+    if purpose == "recheck":
+        await examine(stages.analysts, prediction.examine, case, reading)
+    else:
+        found = (await examine(stages.analysts, detection.examine, case, reading)).value
+        # Similar incidents are recalled by the anomalies, which the leader has not recorded yet.
+        payload = {"anomalies": [each.model_dump(mode="json") for each in found.anomalies], "evidence": []}
+        detected = record.events[-1].model_copy(update={"kind": "anomalies.detected", "payload": payload})
+        record = IncidentRecord(record.incident, (*record.events, detected))
+        case = replace(case, recalled=await recall(stages.memory, record, case.alerts))
+    await examine(stages.analysts, diagnosis.examine, case, reading)
+    return reading
