@@ -14,6 +14,7 @@ from incident_commander.bench.chaos.servers import NotInstalled
 from incident_commander.bench.growth import preloaded_prometheus
 from incident_commander.bench.investigations import _DOUBLED, _FINISHED, SERVICES, alert, delayed
 from incident_commander.domain.base import utc_now
+from incident_commander.response.spreading.follower import PART
 
 from ..running import wait_until
 
@@ -33,7 +34,8 @@ def site(tmp_path, postgres):
 
 
 def count(site, query):
-    with psycopg.connect(site.database_url) as connection, contextlib.suppress(psycopg.errors.UndefinedTable):
+    """The result of a query, or 0 while DBOS is still creating its tables."""
+    with psycopg.connect(site.database_url) as connection, contextlib.suppress(psycopg.ProgrammingError):
         return connection.execute(query).fetchone()[0]
     return 0
 
@@ -101,7 +103,7 @@ def test_a_follower_without_the_log_files_offers_no_slot_and_says_why(site, tmp_
 
     def explanation():
         rows = site.get("/health").json()["dependencies"]
-        return next((row["detail"] for row in rows if row["name"] == "shared investigations"), "")
+        return next((row["detail"] for row in rows if (row["name"], row["state"]) == (PART, "degraded")), "")
 
     detail = wait_until(explanation, PATIENCE, "a row in /health")
     assert "takes no investigations" in detail

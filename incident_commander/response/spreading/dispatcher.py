@@ -9,7 +9,7 @@ from typing import cast
 
 from dbos import DBOSClient, EnqueueOptions
 from prometheus_client import Counter
-from sqlalchemy import inspect
+from sqlalchemy import Engine, func, inspect, select, table
 
 from ...domain.base import IncidentId
 from ...store import Database
@@ -49,8 +49,7 @@ class Dispatcher:
         self._client = client = client_of(self._url, SCHEMA, connections)
         self._heard, tidy_at = {}, 0.0
         try:
-            # The first follower creates the schema.
-            while not await asyncio.to_thread(lambda: inspect(connections).has_table("queues", SCHEMA)):  # noqa: ASYNC110
+            while not await asyncio.to_thread(_has_follower, connections):  # noqa: ASYNC110 - there is no event
                 await asyncio.sleep(_LOOK_SECONDS)
             while True:
                 await self._look(client, own.with_sources(sources.seen()))
@@ -84,9 +83,10 @@ class Dispatcher:
             async with asyncio.timeout(LONGEST_READING_SECONDS):
                 await client.enqueue_async(options, incident_id, now, purpose)
                 reading = await self._result(client, worker, name)
+            async with asyncio.timeout(_LOOK_SECONDS):  # a frozen follower may have locked the row
                 await client.delete_workflow_async(name)  # so that a late result has nowhere to go
         except Exception as error:  # noqa: BLE001 - the leader can always do the work itself
-            _log.warning("incident=<%s>, error=<%s> | another worker could not read it", incident_id, brief(error))
+            _log.warning("incident=<%s>, error=<%s> | the queue did not work", incident_id, brief(error))
         finally:
             self._awaited.remove(name)
         _READINGS.labels("delivered" if reading else "taken_back").inc()
@@ -124,3 +124,10 @@ class Dispatcher:
             await client.delete_queue_async(name)
         if left := gone + [each.workflow_id for each in readings if each.workflow_id not in self._awaited]:
             await client.delete_workflows_async(left)
+
+
+def _has_follower(connections: Engine) -> bool:
+    """Return whether a follower has registered a queue. Until then, the schema may be missing or incomplete."""
+    with connections.connect() as connection:
+        queues = select(func.count()).select_from(table("queues", schema=SCHEMA))
+        return inspect(connection).has_table("queues", SCHEMA) and bool(connection.scalar(queues))
