@@ -149,7 +149,7 @@ class Settings(BaseSettings):
     concurrent_investigations: int = Field(
         default=4,
         ge=1,
-        description="How many incidents are investigated at the same time. An investigation never waits for "
+        description="How many incidents each worker investigates at the same time. An investigation never waits for "
         "those of a lower priority, so the total can be higher.",
     )
     risk_scan_minutes: float = Field(
