@@ -28,8 +28,8 @@ QUERY_SECONDS = 0.2
 SERVICES = tuple(f"service-{number}" for number in range(20))
 _STUCK_SECONDS = 120.0
 """If no investigation finishes for this long, the remaining ones count as lost."""
-_WARM_UP_SECONDS = 6.0
-"""The time that the last worker gets to start its analysis process and offer its slots."""
+_WARM_UP_SECONDS = 15.0
+"""The time that the workers get to start their analysis processes and offer their slots."""
 
 _FINISHED = "SELECT count(*) FROM ledger_events WHERE key = incident_id || '/communicate/stage.finished/1'"
 _DOUBLED = """

@@ -6,6 +6,7 @@ from datetime import datetime
 
 from ..domain.base import IncidentId
 from ..operating.jobs import every, in_background
+from ..operating.leadership import leader_status
 from ..operating.optional_parts import keep_running
 from ..response.readings import Purpose, Reading
 from ..response.spreading.follower import NO_WORK, PART, Follower
@@ -43,6 +44,10 @@ async def follow(commander: Commander) -> None:
         await follower.run(await asyncio.to_thread(Terms.of, settings), started)
 
     async def work() -> None:
+        # Wait for another worker to report as the leader. A single worker that has lost its lock has nobody to follow.
+        last = await leader_status(commander.database)
+        while await leader_status(commander.database) == last:  # noqa: ASYNC110 - it is in another process
+            await asyncio.sleep(1)
         await keep_running(PART, part, f"{NO_WORK} Its queue cannot be used ({{}}).".format, problems)
 
     async def check_again() -> None:

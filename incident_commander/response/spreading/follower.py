@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import logging
 import secrets
 from collections.abc import Awaitable, Callable
 from datetime import datetime
@@ -21,6 +22,8 @@ PART = "shared investigations"
 """The name of the follower's row in /health."""
 NO_WORK = "This worker takes no investigations from the leader."
 _OFFER_SECONDS, _POLL_SECONDS = 1.0, 0.2
+
+_log = logging.getLogger(__name__)
 
 
 class Follower:
@@ -45,7 +48,11 @@ class Follower:
 
         async def workflow(incident_id: IncidentId, now: datetime, purpose: Purpose) -> Reading | None:
             with self._engine.supervised():
-                reading = await read(incident_id, now, purpose)
+                try:
+                    reading = await read(incident_id, now, purpose)
+                except Exception:  # noqa: BLE001 - the workflow must end, or the leader would keep waiting
+                    _log.exception("incident=<%s> | could not be read, so the leader does the work", incident_id)
+                    return None
                 return None if self._objection() else reading  # a source may have failed just now
 
         self._workflow = workflow

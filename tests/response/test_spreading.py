@@ -1,0 +1,64 @@
+"""The leader's choice of a worker, the terms that a follower must meet, and the reuse of its answers."""
+
+import asyncio
+from types import SimpleNamespace
+
+from pydantic import SecretStr
+
+from incident_commander.domain.settings import Settings
+from incident_commander.response.readings import Reading, examine
+from incident_commander.response.spreading.terms import Terms, objection
+from incident_commander.response.workflows.queue import InvestigationQueue, Rank
+from incident_commander.telemetry.source import SourceState
+
+
+def terms(**settings):
+    return Terms.of(Settings.model_construct().model_copy(update=settings))
+
+
+async def test_the_leader_uses_its_own_slot_first_and_hands_out_only_free_slots_by_severity():
+    queue, began = InvestigationQueue(1), []
+    queue.offered = {"follower": 2}
+
+    async def work(incident_id):
+        began.append((incident_id, queue.turn_of(incident_id).worker))
+        await asyncio.Future()
+
+    queue.add("minor", Rank(3, False))
+    for name in "abcd":
+        queue.add(name, Rank(0, False))
+    running = asyncio.create_task(queue.run(work))
+    for _ in range(5):
+        await asyncio.sleep(0)
+    running.cancel()
+    await asyncio.wait([running])
+    assert began == [("a", ""), ("b", "follower"), ("c", "follower")]
+
+
+def test_a_follower_may_have_its_own_token_but_not_another_source_or_version():
+    leader = terms(loki_url="http://a", loki_token=SecretStr("one"))
+    assert objection(terms(loki_url="http://a", loki_token=SecretStr("two")), (), leader) == ""
+    assert "IC_LOKI_URL" in objection(terms(loki_url="http://b"), (), leader)
+    assert "different version" in objection(leader.updated({"code": "other"}), (), leader)
+
+
+def test_a_partly_readable_source_is_accepted_only_if_the_leader_misses_the_same_part():
+    def missing(file, at):
+        return [SourceState("log files", "degraded", f"{file} is missing (at {at} UTC)")]
+
+    leader = terms().with_sources(missing("a.log", "10:00:00"))
+    assert objection(terms(), missing("a.log", "10:00:07"), leader) == ""
+    assert "b.log is missing" in objection(terms(), missing("b.log", "10:00:07"), leader)
+
+
+async def test_the_answer_of_a_follower_is_reused_until_a_person_adds_a_hint():
+    async def run(agent, case):
+        asked.append(case.hints)
+        return len(asked)
+
+    def case(*hints):
+        incident = SimpleNamespace(services=("shop",), severity="high")
+        return SimpleNamespace(incident=incident, alerts=(), recalled=None, hints=hints, weights=(), earlier=None)
+
+    asked, reading, analysts = [], Reading(None, None, None), SimpleNamespace(examine=run)
+    assert [await examine(analysts, len, each, reading) for each in (case(), case(), case("database"))] == [1, 1, 2]
