@@ -17,6 +17,7 @@ from pathlib import Path
 from ..domain.settings import PROJECT
 from ..ui.hosting.build import BASE_PLACEHOLDER, KEPT_BUILDS
 from ..ui.hosting.cache import BuildFailed, locked
+from .moved import redirects
 from .sources import Sources
 
 STEP_SECONDS = 300
@@ -75,6 +76,9 @@ def build(sources: Sources, site: Path, *, strict: bool = False) -> None:
             _run(project, [*install, *pinned], "pip could not install Zensical for the manual; check PIP_INDEX_URL")
         _run(project, ["zensical", "build", *(["--strict"] if strict else [])], "the manual could not be built")
         (project / "site/404.html").write_text(_NOT_FOUND)
+        for old, new in redirects().items():  # for a copy of the site on a plain web server
+            (project / "site" / old).parent.mkdir(parents=True, exist_ok=True)
+            (project / "site" / old).write_text(f'<!doctype html><meta http-equiv="refresh" content="0; url={new}">')
         (project / "site").rename(site)
 
 

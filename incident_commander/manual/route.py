@@ -16,6 +16,7 @@ from ..domain.settings import PROJECT, Settings
 from ..ui.hosting.cache import BuildFailed, cache_folder
 from ..ui.hosting.static import StaticPages
 from .build import built_manual
+from .moved import redirects
 from .plain import plain_page
 
 PATH = "/manual"
@@ -55,6 +56,8 @@ class ManualRoute(BaseRoute):
         if "." not in path.rpartition("/")[2] and not path.endswith("/"):
             # The links of a folder's index page need the slash. A relative address also works behind a proxy.
             answer = RedirectResponse(f"./{scope['path'].rpartition('/')[2]}/")
+        elif moved_to := redirects().get(path.removeprefix("/")):
+            answer = RedirectResponse(moved_to)
         else:
             site = await self._built_site()
             answer = site if site is not None else await asyncio.to_thread(self._plain, path)

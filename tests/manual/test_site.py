@@ -10,6 +10,7 @@ from starlette.applications import Starlette
 from incident_commander.domain.settings import Settings
 from incident_commander.manual import route
 from incident_commander.manual.build import build, built_manual
+from incident_commander.manual.moved import MOVED_PAGES
 from incident_commander.manual.sources import Sources
 from incident_commander.ui.components.help import TOPICS
 from incident_commander.ui.hosting.cache import BuildFailed
@@ -99,3 +100,23 @@ async def test_pages_can_be_read_while_the_site_is_being_built(top, tmp_path, mo
         finish.set()
         monkeypatch.setattr(route, "WAIT_SECONDS", 300)
         assert (await client.get("/manual/")).text == "the site"
+
+
+@pytest.mark.parametrize("has_site", [True, False], ids=["built", "plain"])
+async def test_the_old_address_of_a_moved_page_leads_to_the_new_page(top, tmp_path, monkeypatch, has_site):
+    monkeypatch.setattr(route, "WAIT_SECONDS", 300)
+    monkeypatch.setitem(MOVED_PAGES, "old/pager.md", "how-to/paging.md")
+    if has_site:
+        site = built_manual(tmp_path / "cache", top)
+        assert "url=../how-to/paging.html" in (site / "old/pager.html").read_text()
+    else:
+        (tmp_path / "cache").write_text("a file is in the way")
+    async with client_of(top, tmp_path / "cache") as client:
+        answer = await client.get("/manual/old/pager.html", follow_redirects=True)
+    assert (answer.status_code, answer.url.path) == (200, "/manual/how-to/paging.html")
+
+
+def test_every_moved_page_is_gone_and_its_new_page_exists():
+    for old, new in MOVED_PAGES.items():
+        assert not (REPOSITORY / "docs" / old).exists()
+        assert (REPOSITORY / "docs" / new).is_file()
