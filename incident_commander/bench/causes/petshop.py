@@ -1,4 +1,8 @@
-"""Converts the PetShop data set into ordinary observations, as CloudWatch and X-Ray would return them."""
+"""Converts the PetShop data set into ordinary observations, as CloudWatch and X-Ray would return them.
+
+PetShop recorded its normal traffic and its incidents on different days. The normal recording is placed directly before
+each incident, so any difference between those days looks like a change at the start of the incident.
+"""
 
 from collections.abc import Iterator
 from pathlib import Path
