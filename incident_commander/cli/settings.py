@@ -29,6 +29,21 @@ the folder where you start it. Restart the server after a change.
 
 `incident-commander settings` prints the current values, and `incident-commander doctor` tests them.
 """
+_COMMON = (
+    "IC_PUBLIC_URL",
+    "IC_ANONYMOUS",
+    "IC_ALERT_SECRETS",
+    "IC_NOTIFY_URLS",
+    "IC_NOTIFY_FILE",
+    "IC_PROMETHEUS_URL",
+    "IC_AWS_REGIONS",
+    "IC_KUBERNETES_FILE",
+    "IC_POLICY_FILE",
+    "IC_RESOURCES_FILE",
+    "IC_DATABASE_URL",
+    "IC_SECRET_KEY",
+)
+"""The settings that most teams need. The page lists them first, and again in their own sections."""
 _SECTIONS = {
     "Server and storage": "",
     "Addresses and proxies": "HOST|PORT|PUBLIC_URL|BACKEND_URL|ALLOWED_ORIGINS|TRUSTED_PROXIES",
@@ -76,11 +91,16 @@ def settings(
 
 def settings_page() -> str:
     """Return the Markdown of docs/reference/settings.md."""
-    tables = dict.fromkeys(_SECTIONS, "| Variable | Default | Meaning |\n| --- | --- | --- |\n")
-    for row in _rows(Settings.model_construct()):
-        section = next(name for name in reversed(_SECTIONS) if re.match(f"IC_({_SECTIONS[name]})", row.variable))
-        tables[section] += f"| `{row.variable}` | {_code(row.default)} | {_cell(row.description)} |\n"
-    return _PAGE + "".join(f"\n## {name}\n\n{table}" for name, table in tables.items())
+    lines = {
+        row.variable: f"| `{row.variable}` | {_code(row.default)} | {_cell(row.description)} |\n"
+        for row in _rows(Settings.model_construct())
+    }
+    tables = {"What most teams need": [lines[variable] for variable in _COMMON]} | {name: [] for name in _SECTIONS}
+    for variable, line in lines.items():
+        section = next(name for name in reversed(_SECTIONS) if re.match(f"IC_({_SECTIONS[name]})", variable))
+        tables[section].append(line)
+    header = "| Variable | Default | Meaning |\n| --- | --- | --- |\n"
+    return _PAGE + "".join(f"\n## {name}\n\n{header}{''.join(rows)}" for name, rows in tables.items())
 
 
 def _saved(current: Settings) -> dict[str, str]:

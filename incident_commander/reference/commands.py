@@ -41,7 +41,7 @@ _GUIDES = {
 
 def overview() -> str:
     """Return a table with one row for each top-level command."""
-    rows = ((f"[`{name}`](#{name})", re.split(r"(?<=\.)\s", _help(command))[0]) for name, command in _top_level())
+    rows = ((f"[`{name}`](#{name})", _summary(command)) for name, command in _top_level())
     return table(("Command", "What it does"), rows)
 
 
@@ -62,6 +62,11 @@ def _subcommands(command: object) -> list[tuple[str, _Command]]:
 def _sections(name: str, command: _Command) -> Iterator[str]:
     yield f"{'###' if ' ' in name else '##'} `{name}`"
     yield _help(command) + "".join(f" See [the guide](../{page})." for page in _GUIDES if name in _GUIDES[page])
+    if name == "bench":
+        yield "Run `incident-commander bench NAME --help` to see a benchmark's options."
+        rows = ((f"`bench {subname}`", _summary(subcommand)) for subname, subcommand in _subcommands(command))
+        yield table(("Command", "What it does"), rows)
+        return
     shown = [each for each in command.params if isinstance(each, TyperArgument | TyperOption) and not each.hidden]
     if shown or not _subcommands(command):
         words = [_written(each) if each.required else f"[{_written(each)}]" for each in shown if _is_in_usage(each)]
@@ -99,6 +104,10 @@ def _meaning(parameter: TyperArgument | TyperOption) -> str:
     elif not isinstance(default, bool) and default not in (None, "", [], ()) and "Default:" not in text:
         text += f" Default: `{default}`."
     return _as_markdown(text)
+
+
+def _summary(command: _Command) -> str:
+    return re.split(r"(?<=\.)\s", _help(command))[0]
 
 
 def _help(command: _Command) -> str:

@@ -9,3 +9,9 @@ def test_no_generated_page_is_stale():
     for name, markdown in generated_pages().items():
         committed = (REPOSITORY / "docs/reference" / name).read_text(encoding="utf-8")
         assert committed == markdown, f"docs/reference/{name} is stale; run `scripts/docs --generate`"
+
+
+def test_the_settings_page_starts_with_a_dozen_common_settings():
+    first_section = generated_pages()["settings.md"].split("\n## ")[1]
+    assert first_section.startswith("What most teams need")
+    assert first_section.count("\n| `IC_") == 12
