@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 from collections.abc import Iterator, Mapping
 from importlib.metadata import version
 from pathlib import Path
@@ -110,11 +111,21 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
 
 @contextlib.contextmanager
 def _downloading_packages(project: Path, environment: Mapping[str, str]) -> Iterator[None]:
-    """Fill npm's cache while Reflex compiles the pages. Reflex then installs the packages and reports any error."""
+    """Install the JavaScript packages while Reflex compiles the pages.
+
+    Reflex then installs whatever is missing, and reports any error.
+    """
+
+    def hand_over() -> None:
+        with contextlib.suppress(OSError):  # Reflex is not ready for them, or is already installing them itself
+            if npm.wait() == 0:
+                Path(folder, "node_modules").rename(project / ".web/node_modules")
+
     with tempfile.TemporaryDirectory(dir=project) as folder:
         shutil.copytree(project / "reflex.lock", folder, dirs_exist_ok=True)
         command = ["npm", "ci", "--silent", "--ignore-scripts", "--legacy-peer-deps"]
         with subprocess.Popen(command, cwd=folder, env=environment) as npm:
+            threading.Thread(target=hand_over, daemon=True).start()
             yield
             npm.kill()
 
