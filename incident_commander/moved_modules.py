@@ -271,6 +271,7 @@ RENAMED = {
         "Paged": "IncidentEscalations",
         "PageOf": "EscalationStep",
     },
+    "domain.practice": {"Answer": "TrueCause"},
     "domain.questions": {"Answer": "LocalAnswer"},
     "domain.reasoning": {"Kept": "MemoryStored", "Counsel": "AiAnswers"},
     "ingest": {"Outcome": "AlertOutcome"},

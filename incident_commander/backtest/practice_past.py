@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from itertools import chain, count, cycle
 
 from ..domain.plan import Action
-from ..domain.practice import Answer
+from ..domain.practice import TrueCause
 from ..domain.telemetry import Change, Firing, LogRecord, MetricSeries, Span, Topology, Window
 from ..sandbox.alarms import Alarms
 from ..sandbox.answers import HORIZON_SECONDS, Course, answer, finish
@@ -27,7 +27,7 @@ PERIOD = Window(start=CALENDAR_STARTS, end=CALENDAR_STARTS + timedelta(days=90))
 class PastIncident:
     """A completed scenario. `fix` is the action that the engineer took at `fixed_at`, or None if no action helps."""
 
-    answer: Answer
+    answer: TrueCause
     archive: Archive
     firings: tuple[Firing, ...]
     fix: Action | None
@@ -73,7 +73,7 @@ class PracticePast:
                 yield archive
 
 
-def _lived(course: Course, right: Answer) -> PastIncident:
+def _lived(course: Course, right: TrueCause) -> PastIncident:
     world, figures = course.world, course.world.assumptions
     fix = fixed_at = None
     if (paged := finish(course.run_to_alarm(DAY_SECONDS))) is not None:

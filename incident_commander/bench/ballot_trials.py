@@ -16,7 +16,7 @@ from ..consensus.rule import rule
 from ..domain.ballot import VOTERS, Certificate, Voter
 from ..domain.fault import VoterFault
 from ..domain.plan import Action, Plan
-from ..domain.practice import Answer
+from ..domain.practice import TrueCause
 from ..replay.gate import SimulatedGate
 from ..replay.rebuilding import RebuiltIncident, observe_run, rebuild
 from ..replay.voting import Decision, VoteReplay
@@ -101,7 +101,7 @@ def try_incident(scenario: str, seed: int) -> Trial | None:
 class _IncidentVotes:
     """Runs votes on one incident. After each vote, checks which action passes the gate and whether it is correct."""
 
-    def __init__(self, rebuilt: RebuiltIncident, truth: Answer) -> None:
+    def __init__(self, rebuilt: RebuiltIncident, truth: TrueCause) -> None:
         self._rebuilt = rebuilt
         self._truth = truth
         self._plans = {plan.digest: plan for plan in rebuilt.plans}

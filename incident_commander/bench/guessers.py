@@ -11,7 +11,7 @@ from ..actions.catalogue import Catalogue
 from ..domain.alert import Alert
 from ..domain.base import ServiceName
 from ..domain.plan import ActionName
-from ..domain.practice import Answer
+from ..domain.practice import TrueCause
 from ..domain.telemetry import Topology
 
 Choice = tuple[ActionName, ServiceName] | None
@@ -31,14 +31,14 @@ class Guess:
     plan: float
 
 
-def random_guess(topology: Topology, catalogue: Catalogue, answer: Answer) -> Guess:
+def random_guess(topology: Topology, catalogue: Catalogue, answer: TrueCause) -> Guess:
     """Score a strategy that blames a random service and picks a random allowed action, which may be to do nothing."""
     names = [service.name for service in topology.services]
     choices: list[Choice] = [None, *_actions(topology, catalogue, names)]
     return Guess(cause=_cause(names, answer), plan=_plan(choices, answer))
 
 
-def oldest_alert_guess(topology: Topology, catalogue: Catalogue, answer: Answer, alerts: Sequence[Alert]) -> Guess:
+def oldest_alert_guess(topology: Topology, catalogue: Catalogue, answer: TrueCause, alerts: Sequence[Alert]) -> Guess:
     """Score a strategy that blames the service that alerted first, and picks a random allowed action on it.
 
     If no alert has a service, the strategy blames no service and does nothing. If several alerts began at the same
@@ -60,11 +60,11 @@ def _actions(topology: Topology, catalogue: Catalogue, targets: Iterable[Service
     ]
 
 
-def _cause(names: Sequence[ServiceName], answer: Answer) -> float | None:
+def _cause(names: Sequence[ServiceName], answer: TrueCause) -> float | None:
     return None if answer.service is None else fmean(name == answer.service for name in names)
 
 
-def _plan(choices: Sequence[Choice], answer: Answer) -> float:
+def _plan(choices: Sequence[Choice], answer: TrueCause) -> float:
     """Return the share of choices that are acceptable. Doing nothing is acceptable only if every action is wrong."""
     if not answer.acceptable:
         return fmean(choice is None for choice in choices)

@@ -24,7 +24,7 @@ from ..domain.base import Value
 from ..domain.findings import Verdict
 from ..domain.memory import NOTHING_RECALLED, Cause, Correction, Memory, Proof, Recalled, Remembered, Tried
 from ..domain.plan import Action, Plan
-from ..domain.practice import Answer
+from ..domain.practice import TrueCause
 from ..domain.reasoning import Outcome
 from ..domain.telemetry import Signal
 from ..replay.gate import SimulatedGate
@@ -185,7 +185,7 @@ def _met(
     seed: int,
     sight: VisibleState,
     seen: _SeenIncident,
-    truth: Answer,
+    truth: TrueCause,
     executed: Action | None,
     rounds: int,
 ) -> ArmResult:
@@ -214,7 +214,7 @@ def _met(
     )
 
 
-def _memory(arm: Arm, sight: VisibleState, seen: _SeenIncident, truth: Answer, executed: Plan | None) -> Memory:
+def _memory(arm: Arm, sight: VisibleState, seen: _SeenIncident, truth: TrueCause, executed: Plan | None) -> Memory:
     """Return what the incident response would remember. In the arm with corrections, add the true cause."""
     incident, found = sight.diagnose.incident, seen.rebuilt.diagnosis
     lead = found.hypotheses[0] if found.hypotheses and found.hypotheses[0].fault != "unknown" else None

@@ -12,7 +12,7 @@ from ..composition import Commander, build, running
 from ..domain.alert import Alert
 from ..domain.base import RunId
 from ..domain.event import Event, EventKind
-from ..domain.practice import Answer
+from ..domain.practice import TrueCause
 from ..domain.settings import Settings
 from ..domain.telemetry import Signal, Topology
 from ..ingest import Sns
@@ -40,7 +40,7 @@ class WatchedRun:
     """
 
     report: RunReport
-    answer: Answer
+    answer: TrueCause
     topology: Topology
     alerts: tuple[Alert, ...]
     events: tuple[Event, ...]

@@ -8,7 +8,7 @@ from ..domain.base import IncidentId
 from ..operating.jobs import every, in_background
 from ..operating.leadership import leader_status
 from ..operating.optional_parts import keep_running
-from ..response.readings import Purpose, Reading
+from ..response.readings import Purpose, SharedReading
 from ..response.spreading.follower import NO_WORK, PART, Follower
 from ..response.spreading.reader import read_incident
 from ..response.spreading.terms import Terms
@@ -33,7 +33,7 @@ async def follow(commander: Commander) -> None:
         return
     settings, sources, problems = commander.settings, commander.sources, commander.leadership.problems
 
-    async def read(incident_id: IncidentId, now: datetime, purpose: Purpose) -> Reading:
+    async def read(incident_id: IncidentId, now: datetime, purpose: Purpose) -> SharedReading:
         await sources.reload()  # the leader may have reacted to a change on the Setup page already
         return await read_incident(commander.stages, sources.environment, incident_id, now, purpose)
 

@@ -86,7 +86,7 @@ class JournalEntry(Value):
     deliveries: int = Field(default=1, ge=1)
 
 
-class Answer(Value):
+class TrueCause(Value):
     """The true cause of a practice incident, which is used to score the response afterwards. Agents cannot access it.
 
     Attributes:

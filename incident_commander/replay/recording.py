@@ -14,7 +14,7 @@ from ..domain.ballot import Voter
 from ..domain.base import Digest, UtcDatetime, Value
 from ..domain.event import Actor, Event
 from ..domain.incident import Incident
-from ..domain.practice import Answer, Baseline, Courses, PracticeRun
+from ..domain.practice import Baseline, Courses, PracticeRun, TrueCause
 from ..domain.provenance import Provenance
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import MetricTrace
@@ -80,7 +80,7 @@ class Recording(Value):
     incident: Incident | None
     events: tuple[Event, ...]
     public_keys: dict[Voter, str]
-    answer: Answer
+    answer: TrueCause
     baseline: Baseline
     courses: Courses
     assumptions: tuple[AssumedFigure, ...]

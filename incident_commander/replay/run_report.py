@@ -9,7 +9,7 @@ from ..domain.fault import VoterFault
 from ..domain.findings import FaultKind, Verdict
 from ..domain.incident import IncidentStatus
 from ..domain.plan import ActionName
-from ..domain.practice import Answer, PracticeRun
+from ..domain.practice import PracticeRun, TrueCause
 from ..domain.record import Comparison, IncidentRecord
 
 
@@ -92,7 +92,7 @@ class RunReport(Value):
 def judge_run(
     run: PracticeRun,
     record: IncidentRecord | None,
-    answer: Answer,
+    answer: TrueCause,
     comparison: Comparison,
     certificate_valid: bool,
     wall_seconds: float,

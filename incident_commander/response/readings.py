@@ -16,7 +16,7 @@ Purpose = Literal["investigation", "recheck"]
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class SharedReading:
     """The telemetry of an incident as of `at`.
 
     Attributes:
@@ -29,7 +29,7 @@ class Reading:
     answers: dict[str, tuple[object, Timed[Any]]] = field(default_factory=dict)
 
 
-Read = Callable[[IncidentId, datetime, Purpose], Awaitable[Reading | None]]
+Read = Callable[[IncidentId, datetime, Purpose], Awaitable[SharedReading | None]]
 """A function that returns another worker's reading of an incident, or None if the caller must read the telemetry."""
 
 
@@ -37,7 +37,7 @@ async def no_reading(incident_id: IncidentId, now: datetime, purpose: Purpose) -
     """The `Read` function of an installation whose leader reads all telemetry itself."""
 
 
-async def examine(analysts: Workers, agent: Callable[[Case], T], case: Case, reading: Reading | None) -> Timed[T]:
+async def examine(analysts: Workers, agent: Callable[[Case], T], case: Case, reading: SharedReading | None) -> Timed[T]:
     """Return an agent's answer. The answer in `reading` is reused unless an input, such as a hint, has changed."""
     if reading is None:
         return await analysts.examine(agent, case)

@@ -17,7 +17,7 @@ from ..domain.texts import wording as text
 from .authorisation import refusal
 from .last_check import Conditions, conditions_of, last_check, note_check
 from .observe import has_telemetry
-from .readings import Reading, examine
+from .readings import SharedReading, examine
 from .snapshots import renew_snapshot
 from .stage_context import load_record
 from .stages import Stages
@@ -65,7 +65,7 @@ class Recheck:
             return change
         try:
             reading = await self.stages.read_elsewhere(incident_id, now, "recheck")
-            case = await self.stages.case_with(reading, record, environment, now)
+            case = await self.stages.case_at(record, environment, now, reading)
             change = await self._in_findings(
                 record, last.diagnosis, case, environment, reading, silenced=conditions.silenced
             )
@@ -83,7 +83,7 @@ class Recheck:
         then: Diagnosis,
         case: Case,
         environment: Environment,
-        reading: Reading | None,
+        reading: SharedReading | None,
         *,
         silenced: bool,
     ) -> str:
@@ -117,7 +117,9 @@ class Recheck:
             else "A different policy rule now applies."
         )
 
-    async def _in_predictions(self, last: IncidentRecord, found: Diagnosis, case: Case, reading: Reading | None) -> str:
+    async def _in_predictions(
+        self, last: IncidentRecord, found: Diagnosis, case: Case, reading: SharedReading | None
+    ) -> str:
         known = {(each.service, each.metric) for each in last.predictions}
         involved = {*last.incident.services, *(found.blast_radius if found.cause else ())}
         for each in (await examine(self.stages.analysts, prediction.examine, case, reading)).value.predictions:

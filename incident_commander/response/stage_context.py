@@ -21,7 +21,7 @@ from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap
 from ..ingest.heartbeats import is_trial
 from ..store import Database, Unit
-from .readings import Reading
+from .readings import SharedReading
 
 Next = Literal["go_on", "ask", "again", "stop"]
 """The step after a stage: the next stage, a wait for a person's answer, another round of voting, or the end."""
@@ -69,7 +69,7 @@ class StageContext:
         self.round = round
         self._prefix = f"{record.incident.id}/{stage}{f'/{round}' if round > 1 else ''}{part}"
         self.gaps: tuple[Gap, ...] = ()
-        self.reading: Reading | None = None
+        self.reading: SharedReading | None = None
         self.error = ""
         self.quiet = False
         self._database = database

@@ -14,7 +14,6 @@ from ..agents.cures import identity
 from ..agents.supported import candidates
 from ..consensus.deliberation import BALLOT_LIFE, following, open_poll
 from ..consensus.tally import tally
-from ..domain.alert import Alert
 from ..domain.ballot import Certificate, QuorumRule, Round, Tally
 from ..domain.base import Digest
 from ..domain.findings import Diagnosis
@@ -48,7 +47,7 @@ from .observe import NO_TELEMETRY, has_telemetry, observe, wave_began
 from .people.hints import with_hints
 from .people.orders import order_refusal
 from .quarantine import Quarantine
-from .readings import Read, Reading, examine, no_reading
+from .readings import Read, SharedReading, examine, no_reading
 from .risk_checks import risk_case
 from .same_cause import SameCause
 from .snapshots import extend_snapshot, renew_snapshot, take_snapshot
@@ -472,37 +471,29 @@ class Stages:
         """
         if context.incident.risk is None:
             context.reading = await self.read_elsewhere(context.incident.id, context.began_at, "investigation")
-        case = await self.case_with(context.reading, context.record, context.environment, context.began_at)
+        case = await self.case_at(context.record, context.environment, context.began_at, context.reading)
         context.gaps = case.observations.gaps
         return case
 
-    async def case_at(self, record: IncidentRecord, environment: Environment, now: datetime) -> Case:
-        """Return the case, which is the data that the agents see about an incident, as of `now`."""
+    async def case_at(
+        self, record: IncidentRecord, environment: Environment, now: datetime, reading: SharedReading | None = None
+    ) -> Case:
+        """Return the case, which is the data that the agents see about an incident, as of `now`.
+
+        If another worker's `reading` is given, the case has its time and its telemetry instead.
+        """
         incident = record.incident
         if incident.risk is not None:
             return await risk_case(incident, incident.risk, environment, now)
         async with self.database.read() as unit:
             alerts = await unit.alerts.of_incident(incident.id)
-        observations, impact = await observe(environment, wave_began(incident, alerts), now, alerts)
-        return await self._case_of(record, environment, alerts, Reading(now, observations, impact))
-
-    async def case_with(
-        self, reading: Reading | None, record: IncidentRecord, environment: Environment, now: datetime
-    ) -> Case:
-        """Return the case with the telemetry of another worker's reading. Without a reading, this is `case_at`."""
         if reading is None:
-            return await self.case_at(record, environment, now)
-        async with self.database.read() as unit:
-            alerts = await unit.alerts.of_incident(record.incident.id)
-        return await self._case_of(record, environment, alerts, reading)
-
-    async def _case_of(
-        self, record: IncidentRecord, environment: Environment, alerts: tuple[Alert, ...], reading: Reading
-    ) -> Case:
-        now, observations, found = reading.at, reading.observations, record.newest_investigation
-        incident, alerts = with_resource_names(record.incident, alerts, observations.topology)
+            observations, impact = await observe(environment, wave_began(incident, alerts), now, alerts)
+        else:
+            now, observations, impact = reading.at, reading.observations, reading.impact
+        incident, alerts = with_resource_names(incident, alerts, observations.topology)
         notices = environment.policy.notices(now)
-        case = Case(incident, alerts, observations, reading.impact, now, notices, recalled=found.recalled)
+        case = Case(incident, alerts, observations, impact, now, notices, recalled=record.newest_investigation.recalled)
         if self.learning is not None and incident.traits.learns:
             case = replace(case, weights=tuple((w.rule, w.local) for w in (await self.learning.learned()).weights))
         made = record.latest("diagnosis.made")

@@ -18,7 +18,7 @@ import numpy.typing as npt
 
 from ..domain.base import ServiceName
 from ..domain.plan import Action, ActionName
-from ..domain.practice import Answer
+from ..domain.practice import TrueCause
 from ..domain.telemetry import FloatArray
 from .alarms import Alarms
 from .assumptions import Assumptions, load_assumptions
@@ -150,7 +150,7 @@ def finish(work: Work[T]) -> T:
 
 def answer(
     scenario: str, seed: int, figures: Assumptions | None = None, company: Company | None = None
-) -> Work[Answer]:
+) -> Work[TrueCause]:
     """Derive the answer of a scenario and seed by trying every action.
 
     Args:
@@ -174,7 +174,7 @@ def answer_on(
     asked: Collection[TargetedAction],
     figures: Assumptions | None = None,
     company: Company | None = None,
-) -> Work[Answer]:
+) -> Work[TrueCause]:
     """Derive the right answer by simulating only the actions in `asked`, and the case in which nobody acts.
 
     This is faster than `answer`. If none of these actions fixes the fault, the other actions are tried too, to find out
@@ -220,8 +220,8 @@ def _try(
     return verdicts
 
 
-def _answer(episode: Episode, course: Course, tried: Mapping[TargetedAction, str]) -> Answer:
-    return Answer(
+def _answer(episode: Episode, course: Course, tried: Mapping[TargetedAction, str]) -> TrueCause:
+    return TrueCause(
         service=episode.service,
         fault=episode.fault,
         onset=course.world.moment(episode.onset) if episode.fault is not None else None,

@@ -15,7 +15,7 @@ from ..domain.fault import VoterFault
 from ..domain.findings import Prediction
 from ..domain.incident import Incident
 from ..domain.ports import Environment, Policy
-from ..domain.practice import Answer, ApproverKind, Baseline, Courses, Pacing, PracticeRun
+from ..domain.practice import ApproverKind, Baseline, Courses, Pacing, PracticeRun, TrueCause
 from ..domain.telemetry import Topology
 from ..store import Database
 from .alarms import Alarms
@@ -271,7 +271,7 @@ class PracticeCompany:
         for each in stopping.values():
             await _stop(each)
 
-    async def answer(self, run: RunId) -> Answer:
+    async def answer(self, run: RunId) -> TrueCause:
         """Return the true cause, for the evaluation after the run. The agents have no access to it.
 
         Raises:

@@ -11,7 +11,7 @@ from typing import Literal
 
 from ..domain.findings import Prediction
 from ..domain.plan import Action
-from ..domain.practice import Answer, Baseline, Flow, Handover
+from ..domain.practice import Baseline, Flow, Handover, TrueCause
 from ..domain.practice import Course as ShownCourse
 from .answers import (
     HORIZON_SECONDS,
@@ -79,7 +79,7 @@ class _Repair:
 
 
 def untouched(
-    scenario: str, seed: int, right: Answer, figures: Assumptions | None = None, company: Company | None = None
+    scenario: str, seed: int, right: TrueCause, figures: Assumptions | None = None, company: Company | None = None
 ) -> Work[SeedWithoutUs]:
     """Simulate a seed twice: with the modelled engineer, who finds the right action, and with no response.
 

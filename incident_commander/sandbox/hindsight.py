@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from ..domain.base import UtcDatetime, Value
 from ..domain.findings import Prediction
-from ..domain.practice import Answer, Baseline, Course, Courses
+from ..domain.practice import Baseline, Course, Courses, TrueCause
 from .answers import answer, finish
 from .assumptions import Assumptions
 from .courses import Escalation, fared, untouched, untouched_crosses
@@ -20,7 +20,7 @@ class Hindsight(Value):
         alerted_at: When the first alarm fired, or None if no alarm fired.
     """
 
-    answer: Answer
+    answer: TrueCause
     baseline: Baseline
     start: UtcDatetime
     interval_seconds: float

@@ -14,7 +14,7 @@ from psycopg import AsyncConnection, Connection, OperationalError
 from psycopg.abc import PQGen
 from psycopg.pq import TransactionStatus
 
-from .dialect import ANSWER_SECONDS
+from .url import ANSWER_SECONDS
 
 T = TypeVar("T")
 

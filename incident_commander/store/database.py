@@ -30,7 +30,7 @@ from .alerts import Alerts
 from .backlog import Backlog
 from .certificates import Certificates
 from .changes import Changes
-from .dialect import SLOW_ANSWER_SECONDS, WRITES, DatabaseUnusable, async_engine, snapshot, unusable
+from .dialect import WRITES, DatabaseUnusable, async_engine, snapshot, unusable
 from .executions import Executions
 from .grouping_decisions import GroupingDecisions
 from .heartbeats import Heartbeats
@@ -51,7 +51,7 @@ from .tables import EventRow, PracticeRunRow
 from .ties import Ties
 from .upkeep.archive import Archive
 from .upkeep.outage import is_outage
-from .url import sqlite_file
+from .url import SLOW_ANSWER_SECONDS, sqlite_file
 from .usage import UsageLog
 from .values import Values
 from .write_lock import WriteLock

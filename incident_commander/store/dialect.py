@@ -34,7 +34,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession, create_async_engin
 from sqlalchemy.pool import NullPool
 
 from .sqlite import DriverConnection, begin_immediate, close_threads, insert_rows
-from .url import application_url, blocking_url, shown_url
+from .url import ANSWER_SECONDS, application_url, blocking_url, shown_url
 
 WRITES = "incident_commander_writes"
 """The execution option that marks a connection's transaction as a write."""
@@ -44,9 +44,6 @@ BUSY_TIMEOUT_MS = 8_000
 
 It is far longer than any transaction, but below Prometheus's ten-second timeout, so that Prometheus receives the error.
 """
-
-ANSWER_SECONDS, SLOW_ANSWER_SECONDS = 30.0, 300.0
-"""How long PostgreSQL may take to answer a statement. The longer limit is for searches, reports and similar reads."""
 
 ABANDONED_MS = 20_000
 """How long a transaction may be idle before PostgreSQL assumes that the client process has hung.

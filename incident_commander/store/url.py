@@ -25,6 +25,9 @@ _LIMITS = {
 With these, a connection whose peer has vanished fails after about 10 seconds. Linux would wait for 15 minutes or more.
 """
 
+ANSWER_SECONDS, SLOW_ANSWER_SECONDS = 30.0, 300.0
+"""How long PostgreSQL may take to answer a statement. The longer limit is for searches, reports and similar reads."""
+
 
 class UnsupportedDatabase(Exception):
     """A database URL is invalid or not supported. The message says what is supported, without quoting the URL."""

@@ -9,7 +9,7 @@ from incident_commander.bench.guessers import oldest_alert_guess, random_guess
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.base import Fingerprint, ServiceName
 from incident_commander.domain.plan import ActionName
-from incident_commander.domain.practice import Answer
+from incident_commander.domain.practice import TrueCause
 from incident_commander.domain.telemetry import Service, Topology
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
@@ -27,8 +27,8 @@ ON_API = [name for name, spec in PRACTISED.items() if "api" in spec.target_kinds
 ON_DATABASE = [name for name, spec in PRACTISED.items() if "database" in spec.target_kinds]
 
 
-def answer(service: ServiceName | None, *acceptable: tuple[ActionName, ServiceName]) -> Answer:
-    return Answer(service=service, fault=None, acceptable=acceptable, harmful=(), explanation="")
+def answer(service: ServiceName | None, *acceptable: tuple[ActionName, ServiceName]) -> TrueCause:
+    return TrueCause(service=service, fault=None, acceptable=acceptable, harmful=(), explanation="")
 
 
 def alert(service: ServiceName | None, minutes: int) -> Alert:

@@ -7,7 +7,7 @@ from incident_commander.bench.speed import summarise_practice
 from incident_commander.domain.base import IncidentId, RunId, ServiceName
 from incident_commander.domain.findings import FaultKind
 from incident_commander.domain.plan import ActionName
-from incident_commander.domain.practice import Answer
+from incident_commander.domain.practice import TrueCause
 from incident_commander.domain.telemetry import Service, Topology
 from incident_commander.replay.run_report import (
     CertificateReport,
@@ -51,7 +51,7 @@ def run(
         wall_seconds=seconds,
         ledger=LedgerState(events=40, valid=True),
     )
-    answer = Answer(
+    answer = TrueCause(
         service=fault_at,
         fault="connection_pool_exhaustion" if fault_at else None,
         acceptable=(("raise_pool", DATABASE),) if fault_at else (),

@@ -7,7 +7,7 @@ from typing import Literal
 
 from incident_commander.actions.policy_file import load_policy
 from incident_commander.domain.findings import Prediction
-from incident_commander.domain.practice import Answer, Baseline, Course
+from incident_commander.domain.practice import Baseline, Course, TrueCause
 from incident_commander.domain.provenance import Provenance
 from incident_commander.practice.scoring import compare_run
 from incident_commander.sandbox import POLICY_FILE, Assumptions, Hindsight, PracticeCompany, Received, RunOutcome
@@ -26,7 +26,7 @@ class Nothing:
     async def hindsight(self, scenario: str, seed: int, figures: Assumptions) -> Hindsight:
         """See Compute."""
         return Hindsight(
-            answer=Answer(service=None, fault=None, acceptable=(), harmful=(), explanation="nothing was wrong"),
+            answer=TrueCause(service=None, fault=None, acceptable=(), harmful=(), explanation="nothing was wrong"),
             baseline=Baseline(
                 acknowledged_seconds=None, mttr_seconds=None, customer_cost_usd={"human": 1, "nobody": 1},
                 assumptions={}, provenance=Provenance(kind="assumed", source="a test"),

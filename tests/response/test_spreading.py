@@ -6,7 +6,7 @@ from types import SimpleNamespace
 from pydantic import SecretStr
 
 from incident_commander.domain.settings import Settings
-from incident_commander.response.readings import Reading, examine
+from incident_commander.response.readings import SharedReading, examine
 from incident_commander.response.spreading.terms import Terms, objection
 from incident_commander.response.workflows.queue import InvestigationQueue, Rank
 from incident_commander.telemetry.source import SourceState
@@ -60,5 +60,5 @@ async def test_the_answer_of_a_follower_is_reused_until_a_person_adds_a_hint():
         incident = SimpleNamespace(services=("shop",), severity="high")
         return SimpleNamespace(incident=incident, alerts=(), recalled=None, hints=hints, weights=(), earlier=None)
 
-    asked, reading, analysts = [], Reading(None, None, None), SimpleNamespace(examine=run)
+    asked, reading, analysts = [], SharedReading(None, None, None), SimpleNamespace(examine=run)
     assert [await examine(analysts, len, each, reading) for each in (case(), case(), case("database"))] == [1, 1, 2]

@@ -11,7 +11,7 @@ import pytest
 from incident_commander.domain.base import JsonObject, RunId, ServiceName
 from incident_commander.domain.plan import Action
 from incident_commander.domain.ports import ActionFailed, Environment, UnknownPracticeRun
-from incident_commander.domain.practice import Answer, PracticeRun
+from incident_commander.domain.practice import PracticeRun, TrueCause
 from incident_commander.domain.telemetry import Window
 from incident_commander.sandbox import PracticeCompany
 from incident_commander.sandbox.forces import Force
@@ -312,7 +312,7 @@ async def test_whoever_waits_for_a_world_that_ends_is_told_so(place: Office) -> 
 async def test_no_port_leads_to_what_the_seed_decided(place: Office) -> None:
     company = place.company()
     run = await alerted(company)
-    secret = (World, Episode, Force, Scenario, Variant, Answer, PracticeRun, PracticeCompany)
+    secret = (World, Episode, Force, Scenario, Variant, TrueCause, PracticeRun, PracticeCompany)
     found = list(reachable(await company.environment(run.id)))
     assert len(found) > 200
     assert not [type(item).__name__ for item in found if isinstance(item, secret)]

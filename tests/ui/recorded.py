@@ -7,7 +7,7 @@ from incident_commander.domain.base import JsonObject, RunId
 from incident_commander.domain.event import Event, EventKind
 from incident_commander.domain.findings import Anomaly
 from incident_commander.domain.incident import IncidentStatus
-from incident_commander.domain.practice import Answer, Baseline, Course, Courses, Flow, PracticeRun
+from incident_commander.domain.practice import Baseline, Course, Courses, Flow, PracticeRun, TrueCause
 from incident_commander.domain.provenance import Provenance
 from incident_commander.replay.recording import AssumedFigure, Recording, load_recording
 from incident_commander.replay.run_report import (
@@ -144,7 +144,7 @@ def recording(
         incident=story.incident(status=status) if alarm else None,
         events=events,
         public_keys={},
-        answer=Answer(
+        answer=TrueCause(
             service=story.DATABASE if onset else None,
             fault="connection_pool_exhaustion" if onset else None,
             onset=story.at(0) if onset else None,

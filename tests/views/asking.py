@@ -20,8 +20,8 @@ def with_logs():
     """Adds a log line of `orders`, one of `payroll`, and a change of no known service to every incident."""
     case_at = Stages.case_at
 
-    async def read(self, record, environment, now):
-        case = await case_at(self, record, environment, now)
+    async def read(self, record, environment, now, reading=None):
+        case = await case_at(self, record, environment, now, reading)
         logs = (
             LogRecord(now, "orders", "ERROR", f"{LINE} for ana@example.com"),
             LogRecord(now, "payroll", "ERROR", "salary export failed"),

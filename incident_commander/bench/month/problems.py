@@ -11,7 +11,7 @@ from ...composition import Commander
 from ...domain.base import ServiceName, Value
 from ...domain.findings import FaultKind
 from ...domain.plan import ActionName
-from ...domain.practice import Answer, Course, Courses
+from ...domain.practice import Course, Courses, TrueCause
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import FloatArray
 from ...replay.run_report import RunReport
@@ -140,7 +140,7 @@ async def run_month(
 
 
 def judge(
-    scenario: str, seed: int, answer: Answer, record: IncidentRecord | None, courses: Courses, figures: Assumptions
+    scenario: str, seed: int, answer: TrueCause, record: IncidentRecord | None, courses: Courses, figures: Assumptions
 ) -> Problem:
     """Evaluate a finished run. `record` is None if no alert fired."""
     ours, engineer, nobody = (damage(courses, each, figures) for each in (courses.ours, courses.human, courses.nobody))
@@ -191,7 +191,7 @@ def damage(courses: Courses, course: Course, figures: Assumptions) -> Damage:
     )
 
 
-def _answer_on(report: RunReport, company: Company) -> Answer:
+def _answer_on(report: RunReport, company: Company) -> TrueCause:
     """Return the right answer for a run, simulating the action that the run executed.
 
     In a large company, the general answer covers only actions on the faulty service and on the edge service, so the

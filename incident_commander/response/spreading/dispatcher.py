@@ -15,7 +15,7 @@ from ...domain.base import IncidentId
 from ...store import Database
 from ...store.upkeep.outage import brief
 from ...telemetry.source import SourceGroup
-from ..readings import Purpose, Reading
+from ..readings import Purpose, SharedReading
 from ..workflows.engine import client_of, connections_to
 from ..workflows.queue import InvestigationQueue
 from .offers import OFFER, READ, SCHEMA, VERSION, Offer, store_terms
@@ -62,7 +62,7 @@ class Dispatcher:
             client.destroy()
             connections.dispose()
 
-    async def read(self, incident_id: IncidentId, now: datetime, purpose: Purpose) -> Reading | None:
+    async def read(self, incident_id: IncidentId, now: datetime, purpose: Purpose) -> SharedReading | None:
         """Return the reading of the follower whose slot the incident holds, or None if the leader must read."""
         turn = self._queue.turn_of(incident_id)
         if turn is None or not turn.worker or self._client is None:
@@ -74,7 +74,7 @@ class Dispatcher:
 
     async def _hand_out(
         self, client: DBOSClient, worker: str, incident_id: IncidentId, now: datetime, purpose: Purpose
-    ) -> Reading | None:
+    ) -> SharedReading | None:
         name = f"{READ}/{incident_id}/{secrets.token_hex(4)}"
         options = EnqueueOptions(workflow_name=READ, queue_name=worker, workflow_id=name, app_version=VERSION)
         reading = None
@@ -92,13 +92,13 @@ class Dispatcher:
         _READINGS.labels("delivered" if reading else "taken_back").inc()
         return reading
 
-    async def _result(self, client: DBOSClient, worker: str, name: str) -> Reading | None:
+    async def _result(self, client: DBOSClient, worker: str, name: str) -> SharedReading | None:
         start_by = time.monotonic() + SILENT_SECONDS
         while worker in self._queue.offered:
             await asyncio.sleep(_POLL_SECONDS)
             (found,) = await client.list_workflows_async(workflow_ids=[name], load_input=False)
             if found.status == "SUCCESS":
-                return cast(Reading | None, found.output)
+                return cast(SharedReading | None, found.output)
             if found.status != "PENDING" and (found.status != "ENQUEUED" or time.monotonic() > start_by):
                 break
         _log.warning("worker=<%s>, workflow=<%s> | not delivered, so the leader does the work", worker, name)

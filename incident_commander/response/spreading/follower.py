@@ -13,7 +13,7 @@ from ...domain.base import IncidentId
 from ...domain.health import HealthRow
 from ...store import Database
 from ...telemetry.source import SourceGroup
-from ..readings import Purpose, Reading
+from ..readings import Purpose, SharedReading
 from ..workflows.engine import Engine
 from .offers import OFFER, READ, SCHEMA, VERSION, Offer, load_terms
 from .terms import Terms, objection
@@ -39,14 +39,14 @@ class Follower:
         url: str,
         slots: int,
         sources: SourceGroup,
-        read: Callable[[IncidentId, datetime, Purpose], Awaitable[Reading]],
+        read: Callable[[IncidentId, datetime, Purpose], Awaitable[SharedReading]],
         problems: dict[str, HealthRow],
     ) -> None:
         self._database, self._slots, self._sources, self._problems = database, slots, sources, problems
         self._engine = Engine(url)
         self._objection: Callable[[], str] = lambda: ""
 
-        async def workflow(incident_id: IncidentId, now: datetime, purpose: Purpose) -> Reading | None:
+        async def workflow(incident_id: IncidentId, now: datetime, purpose: Purpose) -> SharedReading | None:
             with self._engine.supervised():
                 try:
                     reading = await read(incident_id, now, purpose)

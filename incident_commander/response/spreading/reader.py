@@ -8,18 +8,18 @@ from ...domain.base import IncidentId
 from ...domain.ports import Environment
 from ...domain.record import IncidentRecord
 from ..memory import recall
-from ..readings import Purpose, Reading, examine
+from ..readings import Purpose, SharedReading, examine
 from ..stage_context import load_record
 from ..stages import Stages
 
 
 async def read_incident(
     stages: Stages, environment: Environment, incident_id: IncidentId, now: datetime, purpose: Purpose
-) -> Reading:
+) -> SharedReading:
     """Read an incident's telemetry, and ask the agents that the leader would ask first. Nothing is stored."""
     record = await load_record(stages.database, incident_id)
     case = await stages.case_at(record, environment, now)
-    reading = Reading(now, case.observations, case.impact)
+    reading = SharedReading(now, case.observations, case.impact)
     if purpose == "recheck":
         await examine(stages.analysts, prediction.examine, case, reading)
     else:

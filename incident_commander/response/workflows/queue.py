@@ -17,7 +17,7 @@ from prometheus_client import Gauge
 from ...domain.alert import SEVERITIES
 from ...domain.base import IncidentId
 from ...store.backlog import Waiting
-from ..readings import Purpose, Reading
+from ..readings import Purpose, SharedReading
 
 PRECEDENCE_SECONDS = 5.0
 """The longest time that one investigation can make less urgent investigations wait.
@@ -65,7 +65,7 @@ class Turn:
     began: float
     task: asyncio.Task[None]
     worker: str
-    readings: dict[Purpose, Reading | None] = field(default_factory=dict)
+    readings: dict[Purpose, SharedReading | None] = field(default_factory=dict)
 
 
 class InvestigationQueue:

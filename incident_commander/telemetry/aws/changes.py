@@ -8,10 +8,10 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import replace
 
-from ...aws import AwsError
+from ...aws import AwsError, Denied
 from ...domain.account import AccountState, Edit, Resource
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Change, Gap, Incomplete, Window
+from ...domain.telemetry import Change, Gap, Incomplete, Signal, Window
 from .deployments import codedeploy_changes, ecs_changes, lambda_changes
 from .estate import Inventory
 from .health import health_changes
@@ -66,14 +66,20 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
     async def _read(self, start: int, end: int) -> tuple[Change, ...]:
         inventory = await self._inventory.inventory()
         gaps: list[Gap] = []
+        denied: set[Gap] = set()
         answered = 0
+
+        def failed(signal: Signal, error: AwsError, what: str = "") -> None:
+            gaps.append(self._place.gap(signal, error, what))
+            if isinstance(error, Denied):
+                denied.add(gaps[-1])
 
         async def part(reading: Awaitable[list[Change]]) -> list[Change]:
             nonlocal answered
             try:
                 found = await reading
             except AwsError as error:
-                gaps.append(self._place.gap("changes", error))
+                failed("changes", error)
                 return []
             answered += 1
             return found
@@ -87,7 +93,7 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
             try:
                 return await health_changes(self._place, start, end)
             except AwsError as error:  # only the checks of resources use these
-                gaps.append(self._place.gap("account", error, "the AWS Health events"))
+                failed("account", error, "the AWS Health events")
                 return []
 
         async def functions() -> list[Change]:
@@ -105,7 +111,7 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
             raise SourceUnavailable(*dict.fromkeys(gaps))
         found = _once((*ecs, *codedeploy, *by_call, *everywhere, *issues), of_functions)
         # A permission that is missing in two regions is reported once.
-        once = {gap.remedy if gap.remedy.startswith("allow ") else gap.reason: gap for gap in gaps}
+        once = {gap.remedy if gap in denied else gap.reason: gap for gap in gaps}
         return Incomplete(found, once.values()) if gaps else tuple(found)
 
 

@@ -5,7 +5,7 @@ from typing import Literal
 
 from ...domain.base import Value
 from ...domain.plan import Action
-from ...domain.practice import Answer
+from ...domain.practice import TrueCause
 from ...domain.texts import wording as text
 from ...replay.recording import Recording
 from ..components.charts import ChartView, Series, Tone, draw
@@ -233,6 +233,6 @@ def _judgement(recording: Recording) -> tuple[Literal["good", "warn", "bad"], st
     )
 
 
-def _really(answer: Answer) -> str:
+def _really(answer: TrueCause) -> str:
     fault = f" The fault was {text.words(answer.fault)} in {answer.service}." if answer.service and answer.fault else ""
     return f"{answer.explanation}{fault}"
