@@ -36,11 +36,7 @@ def _ahead(moment: datetime) -> datetime:
     return moment
 
 
-def _reason(written: str) -> str:
-    return reason_of(written)
-
-
 Line = Annotated[str, StringConstraints(max_length=300), AfterValidator(_one_line)]
 Name = Annotated[Line, AfterValidator(filled)]
-Reason = Annotated[str, AfterValidator(_reason)]
+Reason = Annotated[str, AfterValidator(reason_of)]
 Ahead = Annotated[UtcDatetime, AfterValidator(_ahead)]

@@ -73,7 +73,7 @@ def affects_customers(defect: Defect, target: Running, case: Case) -> tuple[floa
     """
     name, workload = defect.service, target.workload
     callers = call_graph(case.observations).dependents(name)
-    if not {*_failing(defect), *callers} & set(case.incident.services):
+    if not {name, *defect.affected, *callers} & set(case.incident.services):
         return DOUBTFUL, f"None of the alerting services depends on {name}."
     labels = workload.template.metadata.labels.items()
     services = (each for each in target.state.of(Service) if each.namespace == workload.namespace)
@@ -85,10 +85,6 @@ def affects_customers(defect: Defect, target: Running, case: Case) -> tuple[floa
     if target.is_complete:
         return PLAUSIBLE, f"All replicas of {name} have the defect, so every request to it is at risk."
     return PLAUSIBLE, f"The old pods of {name} are still running, so undoing its failed rollout would not affect users."
-
-
-def _failing(defect: Defect) -> tuple[str, ...]:
-    return defect.service, *defect.affected
 
 
 def _room_for_memory(target: Running, name: str) -> tuple[float, str]:

@@ -358,7 +358,7 @@ def _why(noun: str, fixed: Hypothesis | None) -> str:
         return f"{noun} would not fix any of the suspected causes."
     if fixed.fault == "unknown":
         return f"{noun} may help {fixed.service}, but the cause is unknown."
-    return f"{noun} addresses {_named(fixed)} ({share(fixed.probability)} likely)."
+    return f"{noun} addresses {hypothesis_phrase(fixed)} ({share(fixed.probability)} likely)."
 
 
 def _fix_chance(plan: Plan, hypothesis: Hypothesis, addresses: tuple[str, ...]) -> float:
@@ -463,7 +463,7 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...], re
             return f"Check the logs of {lead.service} and its requests to external systems. {why}"
     others = [h for h in ranking.hypotheses[1:] if h.probability >= _WORTH_ASKING and h.service != lead.service]
     if others:
-        return f"Rule out {_named(others[0])}, which is also a possible cause."
+        return f"Rule out {hypothesis_phrase(others[0])}, which is also a possible cause."
     if lead.change is not None:
         return (
             f"Check that {lead.service} recovers once {lead.change[:12]} is rolled back, and find out which test "
@@ -473,7 +473,3 @@ def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...], re
     # A database's own report of its locks names the session to end.
     sessions = [e.what for e in lead.evidence if lead.fault == "lock_contention" and e.rule == "stated_fault"]
     return " ".join((step, *sessions[:1]))
-
-
-def _named(hypothesis: Hypothesis) -> str:
-    return hypothesis_phrase(hypothesis)

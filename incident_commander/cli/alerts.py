@@ -17,6 +17,7 @@ from ..domain.texts.wording import counted, duration
 from ..ingest import MAX_BODY_BYTES
 from ..ingest.webhooks.examples import example_problems
 from ..ingest.webhooks.sender_file import Sender, load_senders
+from .options import AsJson
 
 app = typer.Typer(no_args_is_help=True)
 
@@ -33,7 +34,7 @@ def try_(
         str, typer.Option("--endpoint", help="The path that the body is sent to. [default: detected from the body]")
     ] = "",
     header: Annotated[list[str] | None, typer.Option("--header", "-H", help="A header, as 'Name: value'.")] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False,
+    as_json: AsJson = False,
 ) -> None:
     """Show how an alert request would be read, or check the examples of a sender file. Nothing is stored.
 

@@ -18,7 +18,7 @@ from ..onboarding.checks import check_ai_services
 from ..reasoning.services_check import Check, ServicesCheck
 from ..response.observe import observe
 from ..telemetry.aws import AwsSource
-from ..telemetry.sources import Sources, with_aws
+from ..telemetry.sources import Sources, connected, with_aws
 
 
 def print_services(settings: Settings, *, as_json: bool, handlers: Handlers | None = None) -> bool:
@@ -62,11 +62,9 @@ async def _read_last_hour(settings: Settings, handlers: Handlers) -> list[str]:
         places = await aws_sources_or_default(settings, handlers)
     except AwsError as error:
         return [str(error)]
-    sources, now = with_aws(Sources(), places), datetime.now(UTC)
-    try:
-        seen, _ = await observe(sources.live(DenyAll()), now, now)
-    finally:
-        await sources.close()
+    now = datetime.now(UTC)
+    async with connected(lambda: with_aws(Sources(), places), DenyAll()) as live:
+        seen, _ = await observe(live, now, now)
     return list(dict.fromkeys(f"{gap.reason}; {gap.remedy}" for gap in seen.gaps if gap.signal != "impact"))
 
 
@@ -97,7 +95,8 @@ def told(found: ServicesCheck) -> list[str]:
         if check.remedy:
             lines.append(f"{'':10}-> {check.remedy}")
         if check.statement is not None:
-            lines += [f"{'':13}{line}" for line in _document(check).splitlines()]
+            policy = json.dumps(policy_document([check.statement]), indent=2)
+            lines += [f"{'':13}{line}" for line in policy.splitlines()]
     costs = [check.cost for check in found.checks if check.cost is not None]
     if costs:
         known = [cost.usd for cost in costs if cost.usd is not None]
@@ -116,7 +115,3 @@ def _line(check: Check) -> str:
 
 def _price(cost: Cost | None) -> str:
     return "unpriced" if cost is None or cost.usd is None else f"{cost.usd:f} USD {cost.price}"
-
-
-def _document(check: Check) -> str:
-    return json.dumps(policy_document([check.statement] if check.statement is not None else []), indent=2)

@@ -11,10 +11,10 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from ..domain.settings import Settings, read_settings
 from ..operating.backup import BackupRefused, back_up, restore_from
-from ..operating.keys import database_of
 from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, LedgerReport, shown_url
 from ..store.upkeep.outage import brief
-from .installed import on_database
+from .exits import fail
+from .installed import on_database, open_database
 from .ledger import show_report
 
 
@@ -52,13 +52,8 @@ def restore(
 
 
 async def _verify(settings: Settings) -> LedgerReport:
-    database = database_of(settings)
-    await database.open()
-    try:
-        async with database.read() as unit:
-            return await unit.ledger.verify()
-    finally:
-        await database.close()
+    async with open_database(settings) as database, database.read() as unit:
+        return await unit.ledger.verify()
 
 
 @contextlib.contextmanager
@@ -66,5 +61,4 @@ def _reported(what: str) -> Iterator[None]:
     try:
         yield
     except (BackupRefused, DatabaseUnusable, LedgerKeyUnusable, OSError, SQLAlchemyError) as error:
-        typer.echo(f"{what}: {brief(error)}", err=True)
-        raise typer.Exit(2) from error
+        fail(f"{what}: {brief(error)}")

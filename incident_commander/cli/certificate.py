@@ -12,31 +12,26 @@ from ..consensus.examination import examine
 from ..consensus.known_keys import UnusableKey, as_json, known_keys
 from ..domain.base import IncidentId
 from ..domain.settings import Settings, read_settings
-from ..operating.keys import database_of, public_keys
+from ..operating.keys import public_keys
 from ..store import SchemaMissing
+from .exits import exit_on, fail
+from .installed import open_database
+from .options import AsJson
 
 app = typer.Typer(no_args_is_help=True)
 _KEYS_HELP = "The voters' public keys: a folder of VOTER.pub files, or a JSON file. [default: this installation's]"
-
-
-@app.callback()
-def _certificate() -> None:
-    """Export and verify certificates."""
 
 
 @app.command()
 def verify(
     file: Annotated[Path, typer.Argument(help="A certificate with its plan, as `export` writes it.")],
     keys: Annotated[Path | None, typer.Option(help=_KEYS_HELP)] = None,
-    json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False,
+    json: AsJson = False,
 ) -> None:
     """Verify a certificate without a server or database. If it is invalid, print the reason and exit with 1."""
-    try:
+    with exit_on(UnusableKey, UnreadableCertificate):
         known = known_keys(keys) if keys else public_keys(read_settings())
         held = read_certificate(file)
-    except (UnusableKey, UnreadableCertificate) as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error
     findings = examine(held.certificate, held.plan, known)
     holds = all(finding.holds for finding in findings)
     if json:
@@ -61,20 +56,15 @@ def export(
 ) -> None:
     """Export an incident's certificate and plan to a file."""
     settings = read_settings()
-    try:
+    with exit_on(SchemaMissing):
         held = asyncio.run(_read(settings, IncidentId(incident), round))
-    except SchemaMissing as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error
     if held is None:
         asked = f" in round {round}" if round else ""
-        typer.echo(f"no plan of {incident!r} was certified{asked}; `GET /api/incidents` lists all", err=True)
-        raise typer.Exit(1)
+        fail(f"no plan of {incident!r} was certified{asked}; `GET /api/incidents` lists all", 1)
     try:
         out.write_text(held.as_json(), "utf-8")
     except OSError as error:
-        typer.echo(f"{out} cannot be written: {error.strerror}; give another --out", err=True)
-        raise typer.Exit(2) from error
+        fail(f"{out} cannot be written: {error.strerror}; give another --out")
     typer.echo(f"wrote {out}; check it with `incident-commander certificate verify {out}`")
 
 
@@ -83,11 +73,8 @@ def keys(
     out: Annotated[Path | None, typer.Option(help="The file to write. [default: standard output]")] = None,
 ) -> None:
     """Export the voters' public keys, so that you can verify certificates on other machines."""
-    try:
+    with exit_on(UnusableKey):
         known = as_json(public_keys(read_settings()))
-    except UnusableKey as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error
     if out is None:
         sys.stdout.write(known)
     else:
@@ -101,12 +88,7 @@ def _verdict(held: CertificateFile) -> str:
 
 
 async def _read(settings: Settings, incident: IncidentId, round: int | None) -> CertificateFile | None:
-    database = database_of(settings)
-    await database.open()
-    try:
-        async with database.read() as unit:
-            held = await unit.certificates.of_incident(incident)
-    finally:
-        await database.close()
+    async with open_database(settings) as database, database.read() as unit:
+        held = await unit.certificates.of_incident(incident)
     certified = [CertificateFile(certificate=one, plan=plan) for one, plan in held if round in (None, one.round)]
     return certified[-1] if certified else None

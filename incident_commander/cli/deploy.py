@@ -15,6 +15,7 @@ from ..deploy.synthesis import Blueprint, synthesise
 from ..domain.permission import Where
 from ..domain.settings import read_settings
 from ..ui.hosting.cache import cache_folder
+from .exits import fail
 
 
 def deploy(
@@ -52,5 +53,4 @@ def deploy(
             if not plan:
                 asyncio.run(steps.apply(aws, chosen, templates, cache, typer.echo, remove_redis=remove_redis))
     except (StageError, DeployFailed, AwsError) as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2 if isinstance(error, StageError) else 1) from error
+        fail(str(error), 2 if isinstance(error, StageError) else 1)

@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING, Annotated, NoReturn
 import typer
 
 from ..model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, trial_of
+from .options import AsJson
 
 if TYPE_CHECKING:
     from ..kube.clusters_file import Cluster
     from ..model_trial.trial import Trial
-    from ..views.cluster_report import ClusterReport
 
 
 def diagnose(
     folder: Annotated[
         Path | None, typer.Argument(help="A folder that holds alert.json, or a cluster dump as a file or a folder.")
     ] = None,
-    as_json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False,
+    as_json: AsJson = False,
     cluster: Annotated[str, typer.Option(help="Check the live cluster with this name in IC_KUBERNETES_FILE.")] = "",
     kubeconfig: Annotated[Path | None, typer.Option(help="Check a live cluster using this kubeconfig.")] = None,
     context: Annotated[str, typer.Option(help="The kubeconfig context to use. [default: the current one]")] = "",
@@ -70,6 +70,7 @@ def diagnose(
         if with_model or even_if_confirmed or record or replay:
             _refuse("A model can only investigate an incident. Put the cluster dump in a folder with an alert.json.")
         from ..views.cluster_report import check_cluster, check_dump
+        from ..views.cluster_text import cluster_text
 
         if folder:
             report = check_dump(dump, folder.parent if dump == [folder] else folder, namespaces)
@@ -79,7 +80,7 @@ def diagnose(
         _refuse(f"the case cannot be read: {error}")
     except SourceUnavailable as error:
         _refuse(f"the {'case' if folder else 'cluster'} cannot be read: {gap_lines(error.gaps)[0]}")
-    _print_check(report, as_json)
+    _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else cluster_text(report))
     if exit_code:
         raise typer.Exit(1 if report.defects else 3 if report.gaps else 0)
 
@@ -128,12 +129,6 @@ def _check_accounts(as_json: bool, exit_code: bool) -> None:
     _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else account_text(report))
     if exit_code:
         raise typer.Exit(1 if report.defects else 3 if report.gaps else 0)
-
-
-def _print_check(report: "ClusterReport", as_json: bool) -> None:
-    from ..views.cluster_text import cluster_text
-
-    _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else cluster_text(report))
 
 
 def _live(name: str, kubeconfig: Path | None, context: str, namespaces: tuple[str, ...]) -> "tuple[str, Cluster]":

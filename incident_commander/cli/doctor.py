@@ -7,10 +7,11 @@ import typer
 
 from ..domain.settings import read_settings
 from .checks.report import examine
+from .options import AsJson
 
 
 def doctor(
-    json: bool = typer.Option(False, "--json", help="Print the result as JSON."),
+    json: AsJson = False,
     aws: bool = typer.Option(
         False, "--aws", help="Send one test request to each enabled AWS AI service. AWS charges for it."
     ),

@@ -20,18 +20,15 @@ from ..telemetry.case_folder import CaseFolder, CaseFolderError
 from ..telemetry.case_folder.fields import moment
 from ..telemetry.case_folder.labelled import DATA, TRUTH, GroundTruth, require_empty, write_labelled
 from ..telemetry.recorded_changes import RecordedChanges
+from ..telemetry.sources import connected
 from ..views.case_text import printable
+from .exits import fail
 from .installed import on_database
 
 app = typer.Typer(no_args_is_help=True)
 
 _KINDS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
 _FAILED = "Nothing was exported"
-
-
-@app.callback()
-def _incident() -> None:
-    """Work with a single incident."""
 
 
 @app.command()
@@ -86,11 +83,9 @@ async def _read(
     async with database.read() as unit:
         said = await stated_cause(unit, key)
     settings, reported = read_settings(), RecordedChanges(database)
-    sources = sources_of(settings, reported, reported.deploys_before, await load_saved(database, settings))
-    try:
-        return await incident_case(record, sources.live(DenyAll()), when), said
-    finally:
-        await sources.close()
+    connect = partial(sources_of, settings, reported, reported.deploys_before, await load_saved(database, settings))
+    async with connected(connect, DenyAll()) as live:
+        return await incident_case(record, live, when), said
 
 
 def _moment(first: bool, at: str) -> Moment:
@@ -128,5 +123,4 @@ def _unseen(case: CaseFolder, truth: GroundTruth | None) -> list[str]:
 
 
 def _refuse(message: str) -> NoReturn:
-    typer.echo(f"{_FAILED}. {printable(message)}", err=True)
-    raise typer.Exit(2)
+    fail(f"{_FAILED}. {printable(message)}")

@@ -9,13 +9,13 @@ import getpass
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import TYPE_CHECKING, TypeVar
 
-import typer
 from sqlalchemy.exc import SQLAlchemyError
 
 from ..access import BadReason, reason_of
 from ..domain.settings import BadSettings, Settings, read_settings
 from ..operating.keys import LEDGER_FILE, database_of
 from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing, UnsupportedDatabase
+from .exits import exit_on, fail
 
 if TYPE_CHECKING:
     from ..onboarding.saved import Saved
@@ -30,24 +30,31 @@ def on_database(what: str, work: Callable[[Database], Awaitable[T]]) -> T:
         what: The start of the error message, such as `the ledger cannot be checked`.
     """
     settings = read_settings()
-    if not settings.database_url and not (settings.data_dir / "incident-commander.db").exists():
-        where = settings.data_dir.resolve()
-        typer.echo(f"{what}: there is no database in {where}; set IC_DATA_DIR, or run `up`", err=True)
-        raise typer.Exit(2)
+    if not has_database(settings):
+        fail(f"{what}: there is no database in {settings.data_dir.resolve()}; set IC_DATA_DIR, or run `up`")
 
     async def opened() -> T:
-        database = database_of(settings)
-        await database.open()
-        try:
+        async with open_database(settings) as database:
             return await work(database)
-        finally:
-            await database.close()
 
-    try:
+    with exit_on(SchemaMissing, DatabaseUnusable, LedgerKeyUnusable, what=what):
         return asyncio.run(opened())
-    except (SchemaMissing, DatabaseUnusable, LedgerKeyUnusable) as error:
-        typer.echo(f"{what}: {error}", err=True)
-        raise typer.Exit(2) from error
+
+
+def has_database(settings: Settings) -> bool:
+    """Return whether a database URL is set, or the data folder has a database."""
+    return bool(settings.database_url) or (settings.data_dir / "incident-commander.db").exists()
+
+
+@contextlib.asynccontextmanager
+async def open_database(settings: Settings) -> AsyncIterator[Database]:
+    """Open the configured database until the block ends. Raises the errors of `Database.open`."""
+    database = database_of(settings)
+    await database.open()
+    try:
+        yield database
+    finally:
+        await database.close()
 
 
 def person(by: str) -> str:
@@ -56,9 +63,8 @@ def person(by: str) -> str:
         return by.strip()
     try:
         return f"{getpass.getuser()} at this machine"
-    except (KeyError, OSError) as error:
-        typer.echo("this user has no name to record; give one with --by", err=True)
-        raise typer.Exit(2) from error
+    except (KeyError, OSError):
+        fail("this user has no name to record; give one with --by")
 
 
 def why(reason: str) -> str:
@@ -66,8 +72,7 @@ def why(reason: str) -> str:
     try:
         return reason_of(reason)
     except BadReason as error:
-        typer.echo(f"{error}; give it with --reason", err=True)
-        raise typer.Exit(2) from error
+        fail(f"{error}; give it with --reason")
 
 
 @contextlib.asynccontextmanager

@@ -13,14 +13,15 @@ from ..actions.kill_switch import throw_kill_switch
 from ..domain.operator import KillSwitch
 from ..store import Database
 from .installed import on_database, person, why
+from .options import By, Reason
 
 
 def kill_switch(
     turn: Literal["on", "off"] = typer.Argument(
         None, help="Whether to turn the kill switch on or off. [default: show its state]"
     ),
-    reason: str = typer.Option("", "--reason", help="Your reason, which is recorded in the ledger."),
-    by: str = typer.Option("", "--by", help="The name to record in the ledger. [default: the current user]"),
+    reason: Reason = "",
+    by: By = "",
 ) -> None:
     """Show the kill switch, or turn it on or off. While it is on, no action runs and people must respond."""
 

@@ -8,15 +8,11 @@ import typer
 from ..domain.traits import World
 from ..response.knowledge import Written, articles, write
 from ..store import Database
+from .exits import fail
 from .installed import on_database
 
 app = typer.Typer(no_args_is_help=True)
 FOLDER = Path("knowledge")
-
-
-@app.callback()
-def _knowledge() -> None:
-    """Export ended incidents as articles for a knowledge base."""
 
 
 @app.command()
@@ -39,8 +35,7 @@ def export(
     try:
         done = on_database("the articles cannot be exported", written)
     except OSError as error:
-        typer.echo(f"{folder} cannot be written: {error}; name another folder", err=True)
-        raise typer.Exit(2) from error
+        fail(f"{folder} cannot be written: {error}; name another folder")
     kinds = "practice" if practice else "real"
     typer.echo(
         f"{folder}: {len(done.new)} new, {len(done.changed)} changed, {len(done.same)} the same, {len(done.gone)} "

@@ -14,8 +14,10 @@ from ..store import UnknownIncident
 from ..store.manual_changes import NotPossible
 from ..views.case_text import printable
 from ..views.learning import label_notice, learning_view
+from .exits import fail
 from .installed import on_database, person, why
-from .memory import By, Fault, Nothing, Reason, Service, stated_cause
+from .memory import Fault, Nothing, Service, stated_cause
+from .options import AsJson, By, Reason
 
 app = typer.Typer(no_args_is_help=True)
 
@@ -24,7 +26,7 @@ Incident = Annotated[str, typer.Argument(help="The incident's ID.")]
 
 
 @app.command("list")
-def list_(as_json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False) -> None:
+def list_(as_json: AsJson = False) -> None:
     """Show each evidence weight that differs from its default, and the incidents that it was learned from."""
     learned = _with_learning(lambda learning: learning.learned())
     if as_json:
@@ -85,5 +87,4 @@ def _with_learning(work: Callable[[Learning], Awaitable[T]]) -> T:
     try:
         return on_database("the learned weights cannot be accessed", lambda database: work(Learning(database)))
     except (NotPossible, UnknownIncident) as error:
-        typer.echo(printable(str(error)), err=True)
-        raise typer.Exit(2) from error
+        fail(printable(str(error)))

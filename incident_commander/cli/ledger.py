@@ -8,19 +8,16 @@ import typer
 from ..domain.settings import read_settings
 from ..operating import retention
 from ..store import Database, LedgerBroken, LedgerReport, shown_url
+from .exits import exit_on, fail
 from .installed import on_database
+from .options import AsJson
 
 app = typer.Typer(no_args_is_help=True)
 
 
-@app.callback()
-def _ledger() -> None:
-    """Verify and archive the ledger."""
-
-
 @app.command()
 def verify(
-    json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False,
+    json: AsJson = False,
     archive: Annotated[
         bool, typer.Option("--archive", help="Also check that every archive file is there and unchanged.")
     ] = False,
@@ -61,11 +58,8 @@ def archive(
     if age is None:
         raise typer.BadParameter("give --days, or set IC_RETENTION_DAYS", param_hint="--days")
     before = retention.cutoff(age)
-    try:
+    with exit_on(LedgerBroken, OSError, what="archiving stopped", code=1):
         files = on_database("nothing was archived", lambda database: retention.archive(settings, database, before))
-    except (LedgerBroken, OSError) as error:
-        typer.echo(f"archiving stopped: {error}", err=True)
-        raise typer.Exit(1) from error
     incidents = sum(len(each.incidents) for each in files)
     typer.echo(f"archived {incidents} incident(s) in {len(files)} file(s) in {settings.resolved_archive_dir()}")
 
@@ -92,8 +86,7 @@ async def _verify_mirror(report: LedgerReport, database: Database) -> LedgerRepo
     except MirrorDiffers as error:
         return LedgerReport(valid=False, events=report.events, first_bad=error.sequence, reason=str(error))
     except AwsError as error:
-        typer.echo(f"the mirror cannot be checked: {error}", err=True)
-        raise typer.Exit(2) from error
+        fail(f"the mirror cannot be checked: {error}")
     finally:
         aws.close()
     if report.events and not last:

@@ -5,6 +5,7 @@ import typer
 from ..access import SetToken, token_source
 from ..access.token import KeptToken
 from ..domain.settings import read_settings
+from .exits import fail
 from .up import first_shown
 
 
@@ -17,8 +18,7 @@ def operator_token(
     if isinstance(token, SetToken):
         typer.echo("the operator token is set by IC_OPERATOR_TOKEN", err=new)
         if new:
-            typer.echo("change IC_OPERATOR_TOKEN and restart, or unset it to have a token generated", err=True)
-            raise typer.Exit(2)
+            fail("change IC_OPERATOR_TOKEN and restart, or unset it to have a token generated")
         return
     kept = KeptToken(settings.keys_dir)
     if new:

@@ -11,12 +11,13 @@ from ..access.overview import account_url, limit_warning, people
 from ..access.rights import BadRole
 from ..domain.settings import read_settings
 from ..paging.on_call.subscriptions import revocation_reminder
+from .exits import exit_on
 from .installed import on_database, person
+from .options import By
 
 T = TypeVar("T")
 Name = Annotated[str, typer.Argument(help="The person's name or email address.")]
 Roles = Annotated[list[str], typer.Argument(help="Roles such as viewer, responder:SERVICE, approver:@TEAM or admin.")]
-By = Annotated[str, typer.Option("--by", help="The name to record in the ledger. [default: the current user]")]
 
 app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 
@@ -57,8 +58,5 @@ def _warn(roles: list[str]) -> None:
 
 
 def _run(work: Callable[[Accounts], Awaitable[T]]) -> T:
-    try:
+    with exit_on(BadAccount, BadRole):
         return on_database("the accounts cannot be read", lambda database: work(accounts_of(read_settings(), database)))
-    except (BadAccount, BadRole) as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error

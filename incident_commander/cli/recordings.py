@@ -17,6 +17,7 @@ from ..replay.recording import Recording, UnreadableRecording, load_recording, w
 from ..sandbox import load_scenarios
 from ..views.insights import answering
 from ..views.recording.demo_runs import PATIENCE_SECONDS, DemoRuns, RunFailed
+from .exits import fail
 from .with_services import Services, require_model, services_of
 
 CHOICE_FILE = Path(__file__).parent / "recordings.toml"
@@ -57,8 +58,7 @@ def record_scenarios(
     """Record the practice runs that the Demo and Transparency pages show, one file for each scenario and seed."""
     known = [scenario.name for scenario in load_scenarios()]
     if only and only not in known:
-        typer.echo(f"there is no scenario {only!r}; choose one of {', '.join(known)}", err=True)
-        raise typer.Exit(2)
+        fail(f"there is no scenario {only!r}; choose one of {', '.join(known)}")
     if seed:
         wanted = [(name, each) for name in known for each in seed]
     else:
@@ -70,8 +70,7 @@ def record_scenarios(
     folder.mkdir(parents=True, exist_ok=True)
     failed = asyncio.run(_record_all(runs, wanted, folder))
     if failed:
-        typer.echo(f"not recorded: {', '.join(failed)}", err=True)
-        raise typer.Exit(1)
+        fail(f"not recorded: {', '.join(failed)}", 1)
 
 
 def _runs(services: Services, record: Path | None, replay: Path | None) -> DemoRuns:

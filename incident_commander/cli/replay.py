@@ -12,7 +12,9 @@ from ..replay.recording import UnreadableRecording, load_recording
 from ..replay.vote_again import SIGNALS, NotReplayable, Subject, what_flips
 from ..replay.vote_again import replay as hold_again
 from ..replay.what_if import Replay, Replayed, WhatIf
+from .exits import exit_on
 from .faults import Faults, chosen_faults
+from .options import AsJson
 
 
 def replay(
@@ -24,7 +26,7 @@ def replay(
     required: Annotated[int | None, typer.Option(min=1, max=len(VOTERS), help="How many agents must agree.")] = None,
     faults: Faults = None,
     seed: Annotated[int, typer.Option(min=0, help="The seed for the random behaviour of a failing agent.")] = 0,
-    as_json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False,
+    as_json: AsJson = False,
 ) -> None:
     """Repeat the vote of a recorded run under changed conditions.
 
@@ -39,15 +41,12 @@ def replay(
         seed=seed,
     )
     _require_known(without or ())
-    try:
+    with exit_on(UnreadableRecording, NotReplayable, code=1):
         recording = load_recording(file)
         if recording.record is None:
             raise NotReplayable(f"{file.name} ended without an alert, so there was no vote")
         subject = Subject.of(recording.run, recording.record)
         found = hold_again(subject, (suppose,)) if any(asked) else what_flips(subject)
-    except (UnreadableRecording, NotReplayable) as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(1) from error
     typer.echo(found.model_dump_json(indent=2) if as_json else _readable(found))
 
 

@@ -3,7 +3,6 @@
 import asyncio
 import json
 from datetime import UTC, datetime
-from typing import Annotated
 
 import typer
 
@@ -20,9 +19,10 @@ from ..risks.reading import HISTORY, MOST_QUERIES, SWITCHES, is_scanned
 from ..telemetry.unconfigured import NoTelemetry
 from ..views.terminal import gap_lines, printable, wrapped
 from .installed import existing_database, saved_settings
+from .options import AsJson
 
 
-def risks(as_json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False) -> None:
+def risks(as_json: AsJson = False) -> None:
     """Scan the connected sources for resources that will run out, and for defects. Nothing is stored.
 
     A source that charges for queries is skipped until an admin has switched it on. Exits with 2 if a source cannot be

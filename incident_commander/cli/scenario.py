@@ -25,7 +25,9 @@ from ..sandbox import Assumptions, assume, load_assumptions, load_scenarios
 from ..telemetry.case_folder import write_case
 from ..views.progress import Progress, begun
 from ..views.recording.recorder import Tell
+from .exits import exit_on, fail
 from .faults import Faults, chosen_faults
+from .options import AsJson
 from .replay import replay
 from .with_services import Services, recorded_model
 
@@ -51,7 +53,7 @@ def list_scenarios() -> None:
 def run(
     name: str = typer.Argument(help="A name from `scenario list`."),
     seed: int = typer.Option(..., min=0, max=2**32 - 1, help="The random seed. The same seed gives the same results."),
-    json: bool = typer.Option(False, "--json", help="Print the result as JSON."),
+    json: AsJson = False,
     server: str = typer.Option("", help="The URL of a server on which to run the scenario. Default: this process."),
     faults: Faults = None,
 ) -> None:
@@ -64,8 +66,7 @@ def run(
             _on_server(server, name, seed, made_to_fail) if server else _in_process(name, seed, made_to_fail)
         )
     except (httpx.HTTPError, httpx.InvalidURL, NotACommander, TimeoutError, ValidationError) as error:
-        typer.echo(f"the run did not finish: {type(error).__name__}: {error}", err=True)
-        raise typer.Exit(1) from error
+        fail(f"the run did not finish: {type(error).__name__}: {error}", 1)
     typer.echo(report.model_dump_json(exclude={"run_id"}) if json else _readable(report))
 
 
@@ -96,11 +97,10 @@ def record(
     _require_scenario(name)
     figures, made_to_fail = _assumed(assumes or []), chosen_faults(faults)
     if not out.parent.is_dir():
-        typer.echo(f"{out} cannot be written: there is no folder {out.parent}; create it first", err=True)
-        raise typer.Exit(2)
+        fail(f"{out} cannot be written: there is no folder {out.parent}; create it first")
     model = recorded_model(read_settings(), services, record_to, replay_from)
     log_to_stderr()
-    tell = _print_progress if progress else _keep_quiet
+    tell: Tell = _print_progress if progress else lambda _: None
     tell(begun("start", "A practice company is being set up"))
     try:
         recording = asyncio.run(_recorded_in_process(name, seed, tell, figures, made_to_fail, services, model))
@@ -108,8 +108,7 @@ def record(
             _require_conclusion(recording, model)
         write_recording(recording, out)
     except (TimeoutError, OSError) as error:
-        typer.echo(f"the run was not recorded: {type(error).__name__}: {error}", err=True)
-        raise typer.Exit(1) from error
+        fail(f"the run was not recorded: {type(error).__name__}: {error}", 1)
     if not progress:
         typer.echo(f"{out}: {name} seed {seed}, {recording.report.status}, {out.stat().st_size / 1000:.0f} kB")
 
@@ -126,15 +125,11 @@ def export(
     _require_scenario(name)
     case = practice_case(name, seed)
     if case is None:
-        typer.echo(
-            f"{name} with seed {seed} raises no alarm, so there is no incident to write; try another seed", err=True
-        )
-        raise typer.Exit(1)
+        fail(f"{name} with seed {seed} raises no alarm, so there is no incident to write; try another seed", 1)
     try:
         write_case(out, case)
     except OSError as error:
-        typer.echo(f"{out} cannot be written: {error.strerror or error}; name another folder", err=True)
-        raise typer.Exit(1) from error
+        fail(f"{out} cannot be written: {error.strerror or error}; name another folder", 1)
     typer.echo(f"{out}: {case.alert.summary}, {len(case.observations.metrics)} metrics")
 
 
@@ -150,8 +145,7 @@ def _require_conclusion(recording: Recording, model: RecordedModel) -> None:
         reason = f"the model reached no conclusion. {investigations[-1].ended}"
     else:
         return
-    typer.echo(f"the run was not recorded: {reason}", err=True)
-    raise typer.Exit(1)
+    fail(f"the run was not recorded: {reason}", 1)
 
 
 async def _recorded_in_process(
@@ -234,31 +228,23 @@ async def run_and_report(
 def _require_scenario(name: str) -> None:
     known = [scenario.name for scenario in load_scenarios()]
     if name not in known:
-        typer.echo(f"there is no scenario {name!r}; choose one of {', '.join(known)}", err=True)
-        raise typer.Exit(2)
+        fail(f"there is no scenario {name!r}; choose one of {', '.join(known)}")
 
 
 def _assumed(chosen: list[str]) -> Assumptions:
     """Return the default assumptions, with the given NAME=VALUE overrides applied."""
     figures: dict[str, float] = {}
-    try:
+    with exit_on(ValueError):
         for each in chosen:
             name, equals, value = each.partition("=")
             if not equals:
                 raise ValueError(f"{each!r} is not NAME=VALUE, such as human_diagnose_seconds=600")
             figures[name] = float(value)
         return assume(load_assumptions(), figures)
-    except ValueError as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error
 
 
 def _print_progress(progress: Progress) -> None:
     print(progress.model_dump_json(), flush=True)
-
-
-def _keep_quiet(progress: Progress) -> None:
-    """Ignore a progress update."""
 
 
 def _readable(report: RunReport) -> str:

@@ -6,6 +6,7 @@ import typer
 
 from ..domain.settings import read_settings
 from ..operating.keys import LEDGER_FILE, packed
+from .exits import exit_on
 
 
 def secret_key() -> None:
@@ -15,8 +16,5 @@ def secret_key() -> None:
         typer.echo(f"there are no keys in {folder}; this is a new secret, for a new database", err=True)
         typer.echo(secrets.token_urlsafe(32))
         return
-    try:
+    with exit_on(OSError, ValueError, what=f"the keys in {folder} cannot be read"):
         typer.echo(packed(folder))
-    except (OSError, ValueError) as error:
-        typer.echo(f"the keys in {folder} cannot be read: {error}", err=True)
-        raise typer.Exit(2) from error

@@ -9,16 +9,13 @@ import typer
 
 from ..domain.permission import policy_document
 from ..domain.settings import Settings, read_settings
-from ..operating.keys import database_of
 from ..reasoning.setup.parts import Document, Step
+from .exits import fail
+from .installed import has_database, open_database
+from .options import AsJson
 
 app = typer.Typer(no_args_is_help=True)
 PARTS = ("guardrail", "memory", "knowledge", "q-business", "agent", "cloudwatch")
-
-
-@app.callback()
-def _setup() -> None:
-    """Commands that create resources in other systems."""
 
 
 @app.command()
@@ -31,7 +28,7 @@ def aws(
     ] = None,
     agent_role: Annotated[str, typer.Option("--agent-role", help="The ARN of the role for the agent.")] = "",
     alarm_topic: Annotated[str, typer.Option("--alarm-topic", help="The ARN of the SNS topic for the alarms.")] = "",
-    json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False,
+    json: AsJson = False,
 ) -> None:
     """Show which AWS resources are missing, and create them with --apply. It is safe to repeat.
 
@@ -39,8 +36,7 @@ def aws(
     """
     unknown = [name for name in only or () if name not in PARTS]
     if unknown:
-        typer.echo(f"there is no part {unknown[0]!r}; --only takes {', '.join(PARTS)}", err=True)
-        raise typer.Exit(2)
+        fail(f"there is no part {unknown[0]!r}; --only takes {', '.join(PARTS)}")
     settings = read_settings()
     found = asyncio.run(_set_up(settings, only or [], agent_role, alarm_topic, apply=apply, show=not json))
     if json:
@@ -117,11 +113,7 @@ async def _documents(settings: Settings) -> tuple[tuple[Document, ...], frozense
     """
     from ..response.knowledge import articles
 
-    if not settings.database_url and not (settings.data_dir / "incident-commander.db").exists():
+    if not has_database(settings):
         return (), frozenset()
-    database = database_of(settings)
-    await database.open()
-    try:
+    async with open_database(settings) as database:
         return await articles(database, "live")
-    finally:
-        await database.close()

@@ -12,14 +12,15 @@ from ..domain.traits import World
 from ..practice.trust import installed_ladder
 from ..response.trust import NotAdvised, Trust
 from ..store import Database, UnknownIncident
+from .exits import exit_on
 from .installed import on_database, person, why
+from .options import AsJson, By
 
 app = typer.Typer(invoke_without_command=True)
 
 _ACTION = typer.Argument(help="The action.")
 _LEVEL = typer.Argument(help="The new trust level.")
 _REASON = typer.Option(..., "--reason", help="Your reason, which is recorded in the ledger.")
-_BY = typer.Option("", "--by", help="The name to record in the ledger. [default: the current user]")
 _IN = typer.Option("live", "--world", help="Whether the level applies to real (live) or practice incidents.")
 
 
@@ -32,15 +33,12 @@ def _trust(context: typer.Context) -> None:
 
 @app.command()
 def show(
-    json: bool = typer.Option(False, "--json", help="Print the result as JSON."),
+    json: AsJson = False,
     history: bool = typer.Option(False, "--history", help="Also show all changes, the newest first."),
 ) -> None:
     """Show the trust level of each action, and the reason for it."""
 
-    async def read(database: Database) -> tuple[TrustRow, ...]:
-        return await _of(database).rows()
-
-    rows = on_database("the trust levels cannot be read", read)
+    rows = on_database("the trust levels cannot be read", lambda database: _of(database).rows())
     if json:
         typer.echo(TypeAdapter(dict[str, tuple[TrustRow, ...]]).dump_json({"trust": rows}).decode())
         return
@@ -56,7 +54,7 @@ def set_level(
     action: ActionName = _ACTION,
     level: TrustLevel = _LEVEL,
     reason: str = _REASON,
-    by: str = _BY,
+    by: By = "",
     world: World = _IN,
 ) -> None:
     """Set the trust level of an action."""
@@ -64,11 +62,8 @@ def set_level(
     async def put(database: Database) -> TrustChange:
         return await _of(database).put(action, world, level, person(by), why(reason))
 
-    try:
+    with exit_on(BeyondTrust):
         typer.echo(_said(on_database("the trust level cannot be set", put)))
-    except BeyondTrust as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error
 
 
 @app.command()
@@ -76,18 +71,15 @@ def report(
     incident: str = typer.Argument(help="An incident whose fix was proposed but did not run."),
     right: bool = typer.Option(..., "--right/--wrong", help="Whether the proposed fix was right."),
     reason: str = _REASON,
-    by: str = _BY,
+    by: By = "",
 ) -> None:
     """Rate a fix that the agents proposed but were not allowed to run. Correct fixes help raise the trust level."""
 
     async def tell(database: Database) -> TrustChange | None:
         return await _of(database).report(IncidentId(incident), right, person(by), why(reason))
 
-    try:
+    with exit_on(NotAdvised, UnknownIncident):
         change = on_database("the rating cannot be recorded", tell)
-    except (NotAdvised, UnknownIncident) as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error
     typer.echo(
         "nothing changed: this was reported before, or does not count at this level"
         if change is None

@@ -15,7 +15,6 @@ from pathlib import Path
 import typer
 
 from ..access import KeptToken, token_source
-from ..access.bind import is_loopback
 from ..domain.settings import PROJECT, Settings, read_settings
 from ..manual.build import built_manual
 from ..onboarding.origins import program
@@ -24,6 +23,7 @@ from ..operating.preflight import ignored_settings, port_problem, require_starta
 from ..store import DatabaseUnusable, check_database, migrate
 from ..ui.hosting.build import built_pages
 from ..ui.hosting.cache import BuildFailed, cache_folder
+from .exits import fail
 
 ROOT = PROJECT
 """The folder that contains rxconfig.py."""
@@ -55,18 +55,12 @@ def up(
         typer.echo(first_shown(made))
     _warn_of_databases(settings)
     environment = os.environ | {"IC_HOST": host, "IC_PORT": str(port), "IC_DATA_DIR": str(settings.data_dir.resolve())}
-    _require_free(host, port)
+    if problem := port_problem(host, port):  # or another server on that port would be mistaken for the new one
+        fail(problem, 1)
     server = subprocess.Popen([sys.executable, "-P", "-m", f"{__package__}.server"], env=environment)
     _forward_signals(server)
     threading.Thread(target=_when_ready, args=(server, host, port, settings), daemon=True).start()
     raise typer.Exit(server.wait())
-
-
-def _require_free(host: str, port: int) -> None:
-    """Exit if the port is in use, so that another server on that port is not mistaken for the new server."""
-    if problem := port_problem(host, port):
-        typer.echo(problem, err=True)
-        raise typer.Exit(1)
 
 
 def first_shown(token: str) -> str:
@@ -144,7 +138,7 @@ def _forward_signals(server: "subprocess.Popen[bytes]") -> None:
 
 def _when_ready(server: "subprocess.Popen[bytes]", host: str, port: int, settings: Settings) -> None:
     """Wait until the server is ready. Then print its address and suggested next steps, and build the manual."""
-    shown = host if is_loopback(host) else "127.0.0.1" if host in ("0.0.0.0", "::") else host
+    shown = "127.0.0.1" if host in ("0.0.0.0", "::") else host
     address = f"http://{f'[{shown}]' if ':' in shown else shown}:{port}"
     told = False
     while (status := _status_of(f"{address}/")) in (None, HTTPStatus.SERVICE_UNAVAILABLE):

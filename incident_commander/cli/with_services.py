@@ -8,6 +8,7 @@ import typer
 
 from ..composition.recorded_model import RecordedModel
 from ..domain.settings import Settings
+from .exits import exit_on
 
 Services = Annotated[
     Literal["local", "aws", "model", "aws+model"],
@@ -76,9 +77,6 @@ def recorded_model(
         return None
     from ..reasoning.answers_file import Answers, AnswersFileError
 
-    try:
+    with exit_on(AnswersFileError):
         answers = Answers(replay, record)
-    except AnswersFileError as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error
     return RecordedModel(settings.model_copy(update={"ai": "off"}) if replay and not record else settings, answers)

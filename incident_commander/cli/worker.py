@@ -16,6 +16,7 @@ from ..operating.logs import configure_logs
 from ..operating.preflight import ignored_settings, port_problem, require_startable
 from ..process import KEEP_ALIVE_SECONDS, allow_many_connections
 from ..ui.hosting.proxy import BehindProxy
+from .exits import fail
 
 DRAIN_SECONDS = 10
 """How long in-flight requests have to finish after a stop signal."""
@@ -35,8 +36,7 @@ def worker(
         _log.warning(warning)
     require_startable(settings, settings.host)
     if problem := port_problem(settings.host, settings.port):
-        typer.echo(problem, err=True)
-        raise typer.Exit(1)
+        fail(problem, 1)
     allow_many_connections()
     commander = build(settings)
     config = uvicorn.Config(

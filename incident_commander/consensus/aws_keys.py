@@ -1,12 +1,10 @@
 """Loads the voters' keys from AWS. Secrets Manager returns the private key, but KMS signs without revealing the key.
 
 With the prefix `ops/voters`, the detection agent uses the secret `ops/voters/detection` or the KMS key
-`alias/ops/voters/detection`.
+`alias/ops/voters/detection`. Calls to AWS block, which is safe because signers run in their own thread or process.
 """
 
 import asyncio
-from collections.abc import Coroutine
-from typing import TypeVar
 
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
@@ -23,7 +21,6 @@ SIGNING_ALGORITHM = "ED25519_SHA_512"
 
 Its signatures have the same format as those of local keys.
 """
-T = TypeVar("T")
 
 
 class SecretKeys:
@@ -43,14 +40,14 @@ class SecretKeys:
         """
         name = f"{self._prefix}/{voter}"
         try:
-            pem = _wait(self._read_or_make(name, voter))
+            pem = asyncio.run(self._read_or_make(name, voter))
         except AwsError as error:
             raise UnusableKey(f"the key of {voter} cannot be read from Secrets Manager: {error}") from error
-        return from_pem(voter, pem, f"the secret {name}", "restore it, or delete it to generate a new key")
+        return from_pem(voter, pem.encode(), f"the secret {name}", "restore it, or delete it to generate a new key")
 
-    async def _read_or_make(self, name: str, voter: Voter) -> bytes:
+    async def _read_or_make(self, name: str, voter: Voter) -> str:
         try:
-            return await self._read(name)
+            return await read_secret(self._aws, name)
         except NotFound:
             try:
                 await self._aws.write(
@@ -66,10 +63,7 @@ class SecretKeys:
                 if error.code != "ResourceExistsException":
                     raise
             # If another process created it first, use that key.
-            return await self._read(name)
-
-    async def _read(self, name: str) -> bytes:
-        return (await read_secret(self._aws, name)).encode()
+            return await read_secret(self._aws, name)
 
 
 async def read_secret(aws: Aws, name: str) -> str:
@@ -88,10 +82,9 @@ class KmsKeys:
         self._aws = aws or Aws()
 
     def load(self, voter: Voter) -> VoterKey:
-        """See KeySource."""
         alias = f"alias/{self._prefix}/{voter}"
         try:
-            answer = _wait(self._aws.read(_PublicKey, "kms", "GetPublicKey", {"KeyId": alias}))
+            answer = asyncio.run(self._aws.read(_PublicKey, "kms", "GetPublicKey", {"KeyId": alias}))
         except NotFound as error:
             raise UnusableKey(f"KMS has no {alias}: {error}; {_how_to_make(alias)}") from error
         except AwsError as error:
@@ -130,7 +123,7 @@ class _KmsSigner:
             "SigningAlgorithm": SIGNING_ALGORITHM,
         }
         try:
-            answer = _wait(self._aws.read(_Signature, "kms", "Sign", request))
+            answer = asyncio.run(self._aws.read(_Signature, "kms", "Sign", request))
         except AwsError as error:
             raise UnusableKey(f"KMS did not sign the ballot of {self._voter}: {error}") from error
         signed = signed_ballot(ballot, self._public_key, answer.signature)
@@ -150,11 +143,6 @@ class _PublicKey(Pascal):
 
 class _Signature(Pascal):
     signature: bytes
-
-
-def _wait(asked: Coroutine[None, None, T]) -> T:
-    """Run a coroutine to completion. Blocking is safe here, because signers run in their own thread or process."""
-    return asyncio.run(asked)
 
 
 def _how_to_make(alias: str) -> str:

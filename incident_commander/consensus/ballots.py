@@ -1,7 +1,6 @@
 """Signs ballots and checks their signatures: Ed25519 over the ballot's canonical JSON."""
 
 import base64
-import binascii
 from typing import Protocol
 
 from cryptography.exceptions import InvalidSignature
@@ -49,7 +48,6 @@ class LocalSigner:
         self.__key = key
 
     def sign(self, ballot: Ballot) -> SignedBallot:
-        """See Signer."""
         signature = self.__key.sign(to_be_signed(ballot, self.__voter))
         return signed_ballot(ballot, encode_public_key(self.__key.public_key()), signature)
 
@@ -87,7 +85,7 @@ def signature_is_valid(signed: SignedBallot) -> bool:
 
     This does not check who owns the key.
     """
-    key, signature = _canonical_base64(signed.public_key), _canonical_base64(signed.signature)
+    key, signature = canonical_base64(signed.public_key), canonical_base64(signed.signature)
     if key is None or signature is None:
         return False
     try:
@@ -97,10 +95,10 @@ def signature_is_valid(signed: SignedBallot) -> bool:
     return True
 
 
-def _canonical_base64(text: str) -> bytes | None:
+def canonical_base64(text: str) -> bytes | None:
     """Decode base64 text. Return None if the encoding is not canonical, for example if it has stray characters."""
     try:
         raw = base64.b64decode(text, validate=True)
-    except (binascii.Error, ValueError):
+    except ValueError:
         return None
     return raw if base64.b64encode(raw).decode() == text else None

@@ -66,13 +66,9 @@ def _compared(named: QuorumRule, expected: QuorumRule) -> str:
     """Describe both quorum rules, and list the voters whose weights differ."""
     numbers = f"The certificate has n = {named.n}, f = {named.f} and requires {named.required} votes."
     here = f"This installation has n = {expected.n}, f = {expected.f} and requires {expected.required}."
-    differ = {voter for voter in named.weights | expected.weights if _weight(named, voter) != _weight(expected, voter)}
+    differ = {voter for voter, _ in named.weights.items() ^ expected.weights.items()}
     weights = f" The weights of {', '.join(sorted(differ))} differ." if differ else ""
     return f"{numbers} {here}{weights}"
-
-
-def _weight(rule: QuorumRule, voter: Voter) -> float | None:
-    return rule.weights.get(voter)
 
 
 def _signatures(ballots: tuple[SignedBallot, ...], public_keys: Mapping[Voter, str]) -> Iterator[Finding]:

@@ -55,7 +55,6 @@ class GivenKeys:
         self._keys = keys
 
     def load(self, voter: Voter) -> VoterKey:
-        """See KeySource."""
         return local_key(voter, Ed25519PrivateKey.from_private_bytes(self._keys[voter]))
 
 

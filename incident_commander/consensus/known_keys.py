@@ -1,7 +1,5 @@
 """Stores and reads the voters' public keys, which are used to verify their signatures."""
 
-import base64
-import binascii
 import json
 from collections.abc import Mapping
 from pathlib import Path
@@ -9,6 +7,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from ..domain.ballot import VOTERS, Voter
+from .ballots import canonical_base64
 from .files import written_once
 
 _KEYS = TypeAdapter(dict[Voter, str])
@@ -69,10 +68,6 @@ def as_json(keys: Mapping[Voter, str]) -> str:
 
 def _checked(text: str, path: Path) -> str:
     key = text.strip()
-    try:
-        raw = base64.b64decode(key, validate=True)
-    except binascii.Error:
-        raw = b""
-    if len(raw) != _KEY_BYTES or base64.b64encode(raw).decode() != key:
+    if len(canonical_base64(key) or b"") != _KEY_BYTES:
         raise UnusableKey(f"{path} holds {key[:60]!r}, which is not an Ed25519 public key in base64; fix or delete it")
     return key

@@ -56,10 +56,6 @@ def ignored_settings() -> Iterator[str]:
             yield f"{name} in {place} is ignored; Reflex reads {name.upper()} only from the environment, so export it"
 
 
-def _data(settings: Settings) -> None:
-    _require_writable(settings.data_dir, "IC_DATA_DIR")
-
-
 def _database(settings: Settings) -> None:
     for url in (settings.database_url, settings.workflow_database_url):
         if url and (file := sqlite_file(url)):
@@ -159,7 +155,7 @@ def _require_writable(folder: Path, setting: str) -> None:
 
 
 CHECKS: dict[str, Callable[[Settings], object]] = {
-    "data": _data,
+    "data": lambda settings: _require_writable(settings.data_dir, "IC_DATA_DIR"),
     "database": _database,
     "secret key": _secret_key,
     "retention": _retention,

@@ -2,13 +2,13 @@
 
 import json
 from collections.abc import Awaitable, Callable, Mapping
-from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from dataclasses import dataclass
 from functools import partial
 
 from pydantic import Field
 
 from ..aws import Aws, AwsResponse, Camel
+from ..domain.base import utc_now
 from ..domain.usage import UNPRICED, Cost
 from .converse import Tokens
 from .costs.prices import Prices
@@ -53,7 +53,6 @@ class Probes:
     models: Models
     prices: Prices
     region: str
-    now: Callable[[], datetime] = field(default=lambda: datetime.now(UTC))
 
     def of(self, service: Service) -> tuple[Probe, ...]:
         """Return the test requests for a service.
@@ -90,13 +89,13 @@ class Probes:
         messages = [{"role": "user", "content": [{"text": QUESTION}]}]
         request = {"modelId": id, "messages": messages, "inferenceConfig": {"maxTokens": MOST_TOKENS}}
         tokens = (await self.aws.read(_Said, "bedrock-runtime", "Converse", request)).usage
-        return self.prices.of_tokens(id, tokens.input_tokens, tokens.output_tokens, self.now())
+        return self.prices.of_tokens(id, tokens.input_tokens, tokens.output_tokens, utc_now())
 
     async def _embed(self, model: str) -> Cost:
         body = json.dumps({"inputText": QUESTION, "dimensions": 256, "normalize": True})
         request = {"modelId": model, "body": body, "contentType": "application/json", "accept": "application/json"}
         answer = await self.aws.read(_Embedded, "bedrock-runtime", "InvokeModel", request)
-        return self.prices.of_tokens(model, _Counted.model_validate_json(answer.body).tokens, 0, self.now())
+        return self.prices.of_tokens(model, _Counted.model_validate_json(answer.body).tokens, 0, utc_now())
 
     async def _retrieve(self) -> Cost:
         request = {

@@ -103,7 +103,7 @@ async def checkup(
             return ServicesCheck(region=region, trouble=trouble, checks=_in_order(services, [*off, *down]))
     replaced = settings.get("model_ids")
     ids = {str(name): str(id) for name, id in replaced.items()} if isinstance(replaced, dict) else {}
-    probes = Probes(aws, settings, shipped.with_ids(ids), prices, region, utc_now)
+    probes = Probes(aws, settings, shipped.with_ids(ids), prices, region)
     catalogue, catalogue_error = await _read_catalogue(aws)
     asking = _Asking(aws, services, settings, shipped, Where(region=region or "*", account=account), catalogue)
     done = [*off]

@@ -35,7 +35,7 @@ from ..domain.reasoning import Outcome
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.traits import World, traits_of
-from ..store import Database, Unit, UnknownIncident
+from ..store import Database, Unit
 from ..store.manual_changes import append
 from .learning.labels import label_cause, withdraw_label
 
@@ -89,7 +89,6 @@ class LocalMemory:
         self._read: tuple[int, tuple[Memory, ...], tuple[Remembered, ...]] = (0, (), ())
 
     async def remember(self, outcome: Remembered) -> None:
-        """See MemoryPort."""
         if self.mode == "off":
             return
         event = NewEvent(
@@ -108,7 +107,6 @@ class LocalMemory:
                 await index_again(unit, outcome.id)
 
     async def similar(self, symptoms: Sequence[str], limit: int, run: RunId | None) -> tuple[Similar, ...]:
-        """See MemoryPort."""
         if self.mode == "off":
             return ()
         held, _ = await self._load()
@@ -303,9 +301,8 @@ def _correction_of(label: CauseLabel) -> Correction:
 
 
 async def _label(unit: Unit, said: Correction) -> None:
-    try:
-        incident = await unit.incidents.get(said.incident_id)
-    except UnknownIncident:  # it is archived, so its rows are gone, and an earlier label would contradict this
+    incident = await unit.incidents.find(said.incident_id)
+    if incident is None:  # it is archived, so its rows are gone, and an earlier label would contradict this
         await withdraw_label(unit, said.incident_id, said.by, said.reason)
         return
     record = IncidentRecord(incident, await unit.ledger.of_incidents([incident.id], ("diagnosis.made",)))

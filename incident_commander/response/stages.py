@@ -377,12 +377,10 @@ class Stages:
         await context.note("postmortem.written", "communication", {"markdown": markdown})
         if context.incident.sources == (TEST_SOURCE,):
             return "go_on"
-        async with self.database.read() as unit:
-            alerts = await unit.alerts.of_incident(context.incident.id)
-        await self.memory.remember(remembered_of(context.record, alerts))
+        remembered = remembered_of(context.record, await context.alerts())
+        await self.memory.remember(remembered)
         if self.advisor is not None and self.advisor.remembers:
-            outcome = remembered_of(context.record, alerts).outcome
-            await self._ask_ai(context, lambda advisor: advisor.on_end(context.incident, outcome))
+            await self._ask_ai(context, lambda advisor: advisor.on_end(context.incident, remembered.outcome))
         return "go_on"
 
     async def other_cause(self, record: IncidentRecord, environment: Environment) -> str:

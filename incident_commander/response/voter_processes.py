@@ -79,7 +79,6 @@ class VoterProcesses:
         self._known: Mapping[Voter, str] | None = None
 
     async def cast(self, question: Question) -> VoteResult:
-        """See Voters."""
         async with self._rounds:
             raw = await asyncio.to_thread(pickle.dumps, Asked(question, time.monotonic()))
             answered = await asyncio.gather(*(self._ask(voter, question, raw) for voter in VOTERS))

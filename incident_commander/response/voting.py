@@ -86,7 +86,6 @@ class VotersHere:
         self._keyring = keyring
 
     async def cast(self, question: Question) -> VoteResult:
-        """See Voters."""
         judged = (await self._analysts.examine(panel.votes, question.case, question.plans, question.shared)).value
         keyring = await asyncio.to_thread(self._keyring)
         told = tuple(
@@ -101,7 +100,6 @@ class VotersHere:
         return VoteResult(tuple(vote for vote, _ in signed), tuple(each for _, sent in signed for each in sent))
 
     def public_keys(self) -> Mapping[Voter, str]:
-        """See Voters."""
         return self._keyring().public_keys
 
 

@@ -1,9 +1,7 @@
 """`incident-commander backtest`: replays past alerts without acting, and compares the result with what people did."""
 
-import contextlib
 import json
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Annotated
 
@@ -24,15 +22,17 @@ from ...domain.texts.wording import counted
 from ...practice.trust import installed_ladder
 from ...store import Database
 from ...views.case_text import printable
+from ..exits import exit_on
 from ..installed import on_database, person, why
+from ..options import AsJson
 from .running import run
 
 app = typer.Typer(invoke_without_command=True)
 
-AsJson = Annotated[bool, typer.Option("--json", help="Print the result as JSON.")]
 Id = Annotated[
     str, typer.Option("--id", help="The ID of the backtest. [default: the latest finished one]", show_default=False)
 ]
+_REFUSALS = (Stopped, UnknownBacktest, NotConfirmed, BadSheet)
 
 
 @app.callback()
@@ -69,14 +69,14 @@ def _backtest(
         raise typer.BadParameter("--alerts cannot be combined with --practice", param_hint="--alerts")
     exports = tuple(str(path.resolve()) for path in alerts or ())
     request = Request(days=days, exports=exports, skip=tuple(skip or ()), practice=practice, seed=seed)
-    with _refusals():
+    with exit_on(*_REFUSALS):
         _print(run(read_settings(), request, file_bytes(outcomes) if outcomes else None, fresh), as_json)
 
 
 @app.command()
 def show(id: Id = "", as_json: AsJson = False) -> None:
     """Print the report of a backtest."""
-    with _refusals():
+    with exit_on(*_REFUSALS):
         _print(_finished(id), as_json)
 
 
@@ -84,7 +84,7 @@ def show(id: Id = "", as_json: AsJson = False) -> None:
 def list_all() -> None:
     """List the backtests, newest first."""
     backtests = Backtests(read_settings().data_dir)
-    with _refusals():
+    with exit_on(*_REFUSALS):
         for each in (backtests.folder(id).backtest() for id in backtests.ids()):
             state = counted(len(each.episodes), "incident") if each.finished_at else "not finished"
             typer.echo(f"{each.id}  {each.world:9}{period(each.window)}  {state}")
@@ -93,7 +93,7 @@ def list_all() -> None:
 @app.command()
 def sheet(id: Id = "") -> None:
     """Print a CSV sheet with a row for each incident, so that you can fill in what really happened."""
-    with _refusals():
+    with exit_on(*_REFUSALS):
         folder = _finished(id)
         sys.stdout.buffer.write(sheet_of(folder.backtest().episodes, folder.outcomes().outcomes))
 
@@ -111,7 +111,7 @@ def fill_in_sheet(
     ] = "",
 ) -> None:
     """Read what really happened from a sheet, and print the updated report."""
-    with _refusals():
+    with exit_on(*_REFUSALS):
         folder = _finished(id)
         if learn:
             require_real(folder.backtest())
@@ -136,7 +136,7 @@ def confirm(
         backtesting = Backtesting(database, installed_ladder(load_catalogue()), read_settings().data_dir)
         return await backtesting.confirm(id, report, person(by), why(reason))
 
-    with _refusals():
+    with exit_on(*_REFUSALS):
         confirmed = on_database("the backtest cannot be confirmed", record)
     typer.echo(f"{confirmed.by} confirmed the backtest {confirmed.backtest}.")
     levels = {each.action: each for each in confirmed.changes}
@@ -177,12 +177,3 @@ def _print(folder: Folder, as_json: bool) -> None:
         f"To base trust levels on this report: `backtest confirm {report.content_digest()[:12]} --reason ...`.",
     )
     typer.echo("\n".join(lines))
-
-
-@contextlib.contextmanager
-def _refusals() -> Iterator[None]:
-    try:
-        yield
-    except (Stopped, UnknownBacktest, NotConfirmed, BadSheet) as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error

@@ -27,11 +27,12 @@ from ...domain.settings import Settings
 from ...domain.telemetry import Window
 from ...onboarding.saved import load_saved
 from ...operating.data_folder import prepare_data_folder
-from ...operating.keys import database_of
 from ...operating.logs import log_to_stderr
 from ...response.workers import Workers
-from ...store import Database, migrate
+from ...store import migrate
+from ...store.url import sqlite_file
 from ...telemetry.recorded_changes import RecordedChanges
+from ..installed import open_database
 
 
 def run(settings: Settings, request: Request, sheet: bytes | None, fresh: bool) -> Folder:
@@ -73,8 +74,10 @@ async def _connected(settings: Settings, exported: Sequence[Alert] | None) -> As
 
     The backtest cannot run actions. The action configuration is used only to find out which targets have a resource.
     """
-    async with contextlib.AsyncExitStack() as stack:
-        database = await stack.enter_async_context(_installation(settings))
+    url = settings.resolved_database_url()
+    if (file := sqlite_file(url)) is not None and not file.exists():  # needed to read the reported changes
+        await asyncio.to_thread(migrate, url)
+    async with open_database(settings) as database, contextlib.AsyncExitStack() as stack:
         reported, patience = RecordedChanges(database), Patience()
         sources = sources_of(settings, reported, reported.deploys_before, await load_saved(database, settings))
         stack.push_async_callback(sources.close)
@@ -97,19 +100,6 @@ async def _connected(settings: Settings, exported: Sequence[Alert] | None) -> As
             patience=patience,
             notes=tuple(note for note, holds in notes.items() if holds),
         )
-
-
-@contextlib.asynccontextmanager
-async def _installation(settings: Settings) -> AsyncIterator[Database]:
-    """Open the installation's database, creating it if needed, to read the changes that were reported to it."""
-    database = database_of(settings)
-    if database.file is not None and not database.file.exists():
-        await asyncio.to_thread(migrate, settings.resolved_database_url())
-    await database.open()
-    try:
-        yield database
-    finally:
-        await database.close()
 
 
 @contextlib.contextmanager

@@ -11,11 +11,12 @@ from ...backtest.wording import period, report_lines
 from ...domain.base import utc_now
 from ...domain.telemetry import Window
 from ..installed import on_database
+from ..options import AsJson
 
 
 def shadow(
     days: Annotated[int, typer.Option(min=1, max=MOST_DAYS, help="How many days to look back.")] = 7,
-    as_json: Annotated[bool, typer.Option("--json", help="Print the result as JSON.")] = False,
+    as_json: AsJson = False,
 ) -> None:
     """Print what the agents would have done in real incidents if their trust level had allowed them to act."""
     window = Window(start=(now := utc_now()) - timedelta(days=days), end=now)

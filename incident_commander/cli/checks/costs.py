@@ -11,6 +11,7 @@ from ...domain.health import HealthRow
 from ...domain.settings import Settings
 from ...domain.texts.wording import counted
 from ...onboarding.saved import Saved
+from ...telemetry.sources import connected
 from ...telemetry.unconfigured import NoTelemetry
 
 
@@ -32,8 +33,5 @@ def cost_row(settings: Settings, saved: Saved) -> HealthRow:
 
 
 async def _known(settings: Settings, saved: Saved) -> frozenset[str]:
-    sources = sources_of(settings, NoTelemetry(), None, saved)
-    try:
-        return await known_services(sources.live(DenyAll()), service_names(settings).values())
-    finally:
-        await sources.close()
+    async with connected(lambda: sources_of(settings, NoTelemetry(), None, saved), DenyAll()) as live:
+        return await known_services(live, service_names(settings).values())

@@ -19,13 +19,13 @@ from ...consensus.known_keys import UnusableKey, known_keys
 from ...domain.ballot import VOTERS
 from ...domain.health import HealthRow
 from ...domain.settings import BadSettings, Settings
-from ...operating.keys import database_of
 from ...operating.preflight import ignored_settings, port_problem
 from ...store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase, check_database, shown_url
 from ...store.database import has_events
 from ...store.upkeep.outage import brief
 from ...store.upkeep.workflow_database import check_workflow_file, workflow_problem
 from ...store.url import sqlite_file
+from ..installed import open_database
 
 NODE_SECONDS = 30.0
 
@@ -121,14 +121,10 @@ def _ledger_key(settings: Settings) -> tuple[HealthRow, ...]:
     """Return a row if this installation's ledger key does not match the ledger in the database."""
 
     async def check() -> None:
-        database = database_of(settings)
         # Opening an empty ledger would create its key file.
         if has_events(settings.resolved_database_url()):
-            await database.open()
-            try:
+            async with open_database(settings) as database:
                 await database.require_own_key()
-            finally:
-                await database.close()
 
     try:
         asyncio.run(check())

@@ -7,7 +7,6 @@ from .postmortem import postmortem
 from .status_page import status_page
 
 app = typer.Typer(no_args_is_help=True)
-app.callback()(lambda: None)
 app.command()(postmortem)
 app.command()(status_page)
 app.command()(executive)

@@ -15,10 +15,10 @@ from ...views.recording.demo_runs import DemoRuns, RunFailed
 from ...views.recording.folder import RecordingsFolder
 from ...views.reports.typesetting import as_pdf, as_pictures
 from ...views.reports.video import NoVideo, as_video, require_ffmpeg
+from ..exits import fail
 from .output import write_file
 
 app = typer.Typer(no_args_is_help=True)
-app.callback()(lambda: None)
 
 _PIXELS_PER_INCH = 96
 """The resolution that turns slides of 960 by 540 points into images of 1280 by 720 pixels."""
@@ -57,11 +57,9 @@ def export(
             write_file(out / f"{name}.mp4", _video(deck))
             typer.echo(f"wrote {out / name}.mp4")
     except NoVideo as error:
-        typer.echo(f"{error}; --no-video writes only the slides", err=True)
-        raise typer.Exit(2) from error
+        fail(f"{error}; --no-video writes only the slides")
     except (RunFailed, UnreadableRecording) as error:
-        typer.echo(f"nothing was written: {error}", err=True)
-        raise typer.Exit(1) from error
+        fail(f"nothing was written: {error}", 1)
 
 
 async def _recording(address: Address, scenarios: list[str]) -> Recording:

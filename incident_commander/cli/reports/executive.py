@@ -9,6 +9,7 @@ from ...business.periods import BadPeriod, period_of
 from ...business.results import LedgerResults
 from ...store.manual_changes import NotPossible
 from ...views.reports.executive import executive_report
+from ..exits import exit_on
 from ..installed import on_database
 from .output import Out, VersionNumber, write_report
 
@@ -24,13 +25,10 @@ def executive(
     ] = False,
 ) -> None:
     """Write the executive report of a week, a month or a quarter."""
-    try:
+    with exit_on(BadPeriod, NotPossible):
         chosen = period_of(period, datetime.now(UTC))
         report = on_database(
             "no report was written",
             lambda database: executive_report(database, LedgerResults(database), chosen, version, estimate=estimate),
         )
-    except (BadPeriod, NotPossible) as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error
     write_report(report.markdown, out)

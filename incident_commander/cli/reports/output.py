@@ -8,6 +8,7 @@ import typer
 
 from ...views.reports.figure import Figure
 from ...views.reports.pdf import TooLong, markdown_as_pdf
+from ..exits import fail
 
 Out = Annotated[
     Path | None,
@@ -26,8 +27,7 @@ def write_report(markdown: str, out: Path | None, figure: Figure | None = None) 
     try:
         write_file(out, markdown_as_pdf(markdown, figure) if out.suffix.lower() == ".pdf" else markdown.encode())
     except TooLong as error:
-        typer.echo(f"{error}; write it as Markdown", err=True)
-        raise typer.Exit(2) from error
+        fail(f"{error}; write it as Markdown")
     typer.echo(f"wrote {out}", err=True)
 
 
@@ -43,5 +43,4 @@ def write_file(path: Path, content: bytes) -> None:
         partial.write_bytes(content)
         partial.replace(target)
     except OSError as error:
-        typer.echo(f"{path} cannot be written: {error.strerror}", err=True)
-        raise typer.Exit(2) from error
+        fail(f"{path} cannot be written: {error.strerror}")

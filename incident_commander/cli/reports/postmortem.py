@@ -11,6 +11,7 @@ from ...store import UnknownIncident
 from ...store.manual_changes import NotPossible
 from ...views.reports.postmortems import load_with_figure, postmortem_of
 from ...views.reports.status.file import load_status_file
+from ..exits import exit_on
 from ..installed import on_database
 from .output import Out, VersionNumber, write_report
 
@@ -27,12 +28,9 @@ def postmortem(
     """Write the postmortem of an incident."""
     status = load_status_file(read_settings().status_file) if public else None
     key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
-    try:
+    with exit_on(UnknownIncident, NotPossible):
         record, figure = on_database("no postmortem was written", lambda database: load_with_figure(database, key))
         shown = postmortem_of(record, "public" if public else "internal", status, version)
-    except (UnknownIncident, NotPossible) as error:
-        typer.echo(str(error), err=True)
-        raise typer.Exit(2) from error
     if not versions:
         write_report(shown.markdown, out, None if public else figure)
         return

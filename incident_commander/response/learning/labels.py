@@ -1,6 +1,5 @@
 """Records people's cause labels in the ledger, and reads the current labels."""
 
-import contextlib
 from collections.abc import Iterable, Sequence
 
 from ...domain.base import IncidentId, JsonObject, utc_now
@@ -8,7 +7,7 @@ from ...domain.event import INSTALLATION, Event, EventKind
 from ...domain.labels import CauseLabel
 from ...domain.memory import Cause
 from ...domain.record import IncidentRecord
-from ...store import Unit, UnknownIncident
+from ...store import Unit
 from ...store.manual_changes import append
 from .examples import StoredRows, keep_example, rows_of
 
@@ -98,7 +97,5 @@ def checked_label(label: CauseLabel, stored: StoredRows | None) -> CauseLabel:
 
 async def _append(unit: Unit, incident: str, kind: EventKind, by: str, payload: JsonObject) -> None:
     """Add an event to the incident's timeline. For archived and backtest incidents, use the installation's timeline."""
-    owner = INSTALLATION
-    with contextlib.suppress(UnknownIncident):
-        owner = (await unit.incidents.get(IncidentId(incident))).id
-    await append(unit, owner, kind, by, payload)
+    found = await unit.incidents.find(IncidentId(incident))
+    await append(unit, found.id if found else INSTALLATION, kind, by, payload)
