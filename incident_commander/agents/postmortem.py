@@ -11,7 +11,7 @@ from ..domain.event import Event
 from ..domain.findings import Defect, Diagnosis, Hypothesis
 from ..domain.incident import Incident
 from ..domain.plan import Action, CheckOutcome, Receipt
-from ..domain.record import IncidentRecord, impact_now
+from ..domain.record import IncidentRecord, impact_now, reopens
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import changed_text, finding_statement, place_text
 from ..domain.texts.fault_texts import cause_words, fault_text, hypothesis_phrase
@@ -148,7 +148,7 @@ def _summary(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firi
         said.append(plain(opinion_text(opinion)))
     said.append(_ending(record))
     if times.resolved_at and times.duration:
-        again = ", including the time until it was reopened" if _was_reopened(record) else ""
+        again = ", including the time until it was reopened" if any(map(reopens, record.events)) else ""
         end = record.latest("incident.status_changed")
         how = "closed" if end and event_text(end).title.startswith("Closed") else "resolved"
         when = _time(times.resolved_at, times)
@@ -169,10 +169,6 @@ def _ending(record: IncidentRecord) -> str:
         who = plain(order.by, 64) if (order := record.order) else "The agents"
         return f'{who} fixed it with the action "{_action(receipt.action)}".'
     return _sentence(event_text(end).detail, 200) if end else "The incident has ended."
-
-
-def _was_reopened(record: IncidentRecord) -> bool:
-    return any(each.payload.get("from") in ("resolved", "closed") for each in record.of_kind("incident.status_changed"))
 
 
 def _impact(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firing]) -> str:

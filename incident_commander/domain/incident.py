@@ -1,7 +1,7 @@
 """Defines an incident, which is a group of related alerts together with the state of the response."""
 
 from datetime import timedelta
-from typing import Literal, Self
+from typing import Literal, Self, get_args
 
 from pydantic import Field
 
@@ -39,9 +39,7 @@ statistics and from incident memory.
 FIX_PREFIX = "fix-"
 """The start of the ID of a record that fixes a risk. Lists, figures and paging leave these records out."""
 
-STAGES: tuple[Stage, ...] = (
-    "detect", "diagnose", "predict", "propose", "deliberate", "authorise", "execute", "verify", "communicate", "learn",
-)  # fmt: skip
+STAGES: tuple[Stage, ...] = get_args(Stage)
 
 
 class Incident(Value):

@@ -2,14 +2,13 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Annotated, Any, TypeVar
 
 from pydantic import BaseModel, BeforeValidator, JsonValue, TypeAdapter, ValidationError
 
 from ..aws import Aws, AwsError, AwsResponse, Camel, Denied, Rejected
-from ..domain.base import JsonObject
+from ..domain.base import JsonObject, utc_now
 from ..domain.usage import AiService, Cost
 from .answer_cache import AnswerCache
 from .chat import ANSWER, TEMPLATE_TOKENS, ToolUse, Turn, TurnRequest, digest
@@ -56,14 +55,12 @@ class Converse:
         prices: Prices,
         latencies: Latencies,
         guardrail: Guardrail | None = None,
-        now: Callable[[], datetime] = lambda: datetime.now(UTC),
     ) -> None:
         self._aws = aws
         self._models = models
         self._prices = prices
         self._latencies = latencies
         self._guardrail = guardrail
-        self._now = now
         self._cache: AnswerCache[tuple[_Response, Dialect]] = AnswerCache()
         self._dialects: dict[str, Dialect] = {}
 
@@ -130,7 +127,7 @@ class Converse:
         """Return the cost of a request if nothing can be read from the prompt cache."""
         tokens = request.input_tokens() + TEMPLATE_TOKENS
         written = tokens if Dialect(has_tool_choice=False).caches(request) else 0
-        return self._prices.of_tokens(id, tokens, output_tokens, self._now(), cached=(0, written))
+        return self._prices.of_tokens(id, tokens, output_tokens, utc_now(), cached=(0, written))
 
     def _candidate(
         self, id: str, service: AiService, request: TurnRequest, read: _Read[T], thinking_limit: int
@@ -162,7 +159,7 @@ class Converse:
             usage = said.usage
             cached = usage.cache_read_input_tokens, usage.cache_write_input_tokens
             tokens = usage.input_tokens + sum(cached), usage.output_tokens
-            cost = self._prices.of_tokens(id, *tokens, self._now(), cached=cached)
+            cost = self._prices.of_tokens(id, *tokens, utc_now(), cached=cached)
             return Reply(read_and_keep, cost, *tokens, said.request_id, intervened=said.stop_reason == INTERVENED)
 
         return Candidate(

@@ -13,7 +13,7 @@ from ..domain.base import IncidentId
 from ..domain.event import Event, NewEvent
 from ..domain.incident import Incident, Stage
 from ..domain.reason_codes import ReasonCode
-from ..domain.record import IncidentRecord
+from ..domain.record import IncidentRecord, reopens
 from ..domain.texts import wording as text
 from ..domain.texts.wording import full_stop
 from ..store import Database, Unit
@@ -357,8 +357,7 @@ async def _why_again(
 async def _opened_last(unit: Unit, incident: Incident) -> datetime:
     """Return when an incident was opened or last reopened."""
     turns = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), _LAST_ROUNDS)
-    again = (turn.recorded_at for turn in turns if turn.payload.get("from") in ("resolved", "closed"))
-    return next(again, incident.opened_at)
+    return next((turn.recorded_at for turn in turns if reopens(turn)), incident.opened_at)
 
 
 def _reason_in(event: Event, since: datetime) -> Due | None:
