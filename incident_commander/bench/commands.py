@@ -191,16 +191,16 @@ def ingest(
     from .alertmanager import alertmanager
     from .chaos.servers import NotInstalled
     from .ingest import ingest_figures
-    from .storms import SERVICES, peer_rates, rate_of_services, services_figures, storm_figures
+    from .storms import HEADLINE_LOADS, peer_rates, rate_of_services, services_figures, storm_figures
 
     if server is not None and postgresql:
         raise typer.BadParameter("a running server has its own database; leave out --server", param_hint="--postgresql")
 
-    def of_services(services: int) -> tuple[Figure, ...]:
+    def of_services(services: int, size: int) -> tuple[Figure, ...]:
         with alertmanager() as peer:
-            rate = asyncio.run(rate_of_services(peer, services)) if peer else None
+            rate = asyncio.run(rate_of_services(peer, services, size)) if peer else None
         with _running(server, postgresql=postgresql) as (url, _):
-            return asyncio.run(services_figures(url, services, rate))
+            return asyncio.run(services_figures(url, services, rate, size))
 
     # It is stopped first: half a minute after its alerts it uses a whole core to group them.
     with alertmanager() as peer:
@@ -216,7 +216,7 @@ def ingest(
             figures = asyncio.run(measure(url, group))
     except NotInstalled as error:
         raise typer.BadParameter(f"PostgreSQL was not found; {error}", param_hint="--postgresql") from error
-    _print([*(each for services in SERVICES for each in of_services(services)), *figures], as_json)
+    _print([*(each for load in HEADLINE_LOADS for each in of_services(*load)), *figures], as_json)
 
 
 @app.command()

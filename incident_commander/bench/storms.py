@@ -21,29 +21,26 @@ PATH = "/api/v2/alerts"
 BATCH = 50
 """The number of alerts in each batched request."""
 
-SERVICES = (20, 200)
-"""How many services fail at the same time in the headline figures. Each service gets its own incident."""
+HEADLINE_LOADS = ((20, 1), (20, BATCH), (200, 1))
+"""The numbers of failing services and of alerts per request in the headline figures. Each service gets an incident."""
 
 SINGLES_PER_SECOND = 400
 STORM = 10_000
 STORM_SECONDS = 10.0
 _SECONDS = 8.0
 _CONNECTIONS = 32
-_LOADS = ((1, _CONNECTIONS), (BATCH, 8))
-"""The loads to measure, as pairs of alerts per request and number of connections."""
+_LOADS = {1: _CONNECTIONS, BATCH: 8}
+"""The number of connections for each number of alerts per request."""
 
 
-async def rate_of_services(url: str, services: int) -> float:
-    """Measure how many alerts per second a server accepts from the given number of new services.
-
-    Each request contains one alert.
-    """
+async def rate_of_services(url: str, services: int, size: int = 1) -> float:
+    """Measure how many alerts per second a server accepts from new services, with `size` alerts in each request."""
     names = [_new_service() for _ in range(services)]
-    load = await post_all(url + PATH, bodies(1, names), connections=_CONNECTIONS, seconds=_SECONDS)
-    return load.per_second
+    load = await post_all(url + PATH, bodies(size, names), connections=_LOADS[size], seconds=_SECONDS)
+    return size * load.per_second
 
 
-async def services_figures(url: str, services: int, theirs: float | None) -> tuple[Figure, ...]:
+async def services_figures(url: str, services: int, theirs: float | None, size: int = 1) -> tuple[Figure, ...]:
     """Measure a running server while it opens and investigates an incident for each of many services.
 
     Args:
@@ -53,14 +50,14 @@ async def services_figures(url: str, services: int, theirs: float | None) -> tup
         Refusal: the server rejected an alert.
     """
     before = (await _incidents(url)).total
-    ours = await rate_of_services(url, services)
-    detail = f"{_CONNECTIONS} connections, {(await _incidents(url)).total - before} new incidents"
-    return _compared(f"one per request, {services} services", ours, theirs, detail)
+    ours = await rate_of_services(url, services, size)
+    detail = f"{_LOADS[size]} connections, {(await _incidents(url)).total - before} new incidents"
+    return _compared(f"{_per_request(size)}, {services} services", ours, theirs, detail)
 
 
 async def peer_rates(peer: str) -> dict[int, float]:
     """Measure how many alerts per second Alertmanager accepts, for each batch size."""
-    return {size: await _rate(peer, size, connections) for size, connections in _LOADS}
+    return {size: await rate_of_services(peer, 1, size) for size in _LOADS}
 
 
 async def storm_figures(url: str, theirs: Mapping[int, float], group: ProcessGroup | None = None) -> tuple[Figure, ...]:
@@ -75,11 +72,10 @@ async def storm_figures(url: str, theirs: Mapping[int, float], group: ProcessGro
         StillBusy: the server did not become idle between the measurements.
     """
     figures: list[Figure] = []
-    for size, connections in _LOADS:
-        what = "one per request" if size == 1 else f"{size} per request"
+    for size, connections in _LOADS.items():
         await _at_rest(url)
-        ours = await _rate(url, size, connections)
-        figures += _compared(what, ours, theirs.get(size), f"{connections} connections, one incident")
+        ours = await rate_of_services(url, 1, size)
+        figures += _compared(_per_request(size), ours, theirs.get(size), f"{connections} connections, one incident")
     await _at_rest(url)
     paced = islice(bodies(1), int(SINGLES_PER_SECOND * _SECONDS))
     load = await post_at_rate(url + PATH, paced, connections=_CONNECTIONS, per_second=SINGLES_PER_SECOND)
@@ -122,10 +118,8 @@ async def _storm(url: str, group: ProcessGroup | None) -> tuple[Figure, ...]:
     return tuple(figures)
 
 
-async def _rate(url: str, size: int, connections: int) -> float:
-    """Measure how many alerts the server accepts per second."""
-    load = await post_all(url + PATH, bodies(size), connections=connections, seconds=_SECONDS)
-    return size * load.per_second
+def _per_request(size: int) -> str:
+    return "one per request" if size == 1 else f"{size} per request"
 
 
 async def _at_rest(url: str) -> None:
