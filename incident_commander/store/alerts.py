@@ -161,6 +161,9 @@ class Alerts:
 
     Args:
         flush: Writes all pending changes of the transaction's repositories.
+
+    Attributes:
+        changed: Whether an alert was saved or removed.
     """
 
     def __init__(
@@ -169,6 +172,7 @@ class Alerts:
         self._session = session
         self._touch = touch
         self._flush_all = flush
+        self.changed = False
         self._known: dict[Fingerprint, dict[IncidentId | None, StoredAlert]] = {}
         self._stored: set[_Key] = set()
         self._unsaved: dict[_Key, StoredAlert] = {}
@@ -183,6 +187,7 @@ class Alerts:
         """
         if alert.fingerprint not in self._known:
             await self.prefetch([alert.fingerprint])
+        self.changed = True
         stored = StoredAlert(alert, incident_id, doors or (EndpointReport.of(alert),))
         before = self._known[alert.fingerprint].get(incident_id)
         if before and search.reads_differently(before.alert, alert):
@@ -197,6 +202,7 @@ class Alerts:
         removed = col(AlertRow.fingerprint) == fingerprint, col(AlertRow.incident_id) == incident_id
         await self._session.execute(delete(AlertRow).where(*removed))
         await search.remove_alert(self._session, incident_id, fingerprint)
+        self.changed = True
         self._known.pop(fingerprint, None)
         self._stored.discard((fingerprint, incident_id))
         self._touch(incident_id)

@@ -84,6 +84,7 @@ class Unit:
     def __init__(self, session: AsyncSession, key: LedgerKey, now: Callable[[], datetime] = utc_now) -> None:
         self._session, self._key, self._now = session, key, now
         self._touched: set[IncidentId] = set()
+        self._appended_by_others = 0
         self.ledger = Ledger(session, key, self._touched.add, self._now)
         self.incidents = Incidents(session, self._touched.add, self.flush)
         self.alerts = Alerts(session, self._touched.add, self.flush)
@@ -111,14 +112,21 @@ class Unit:
     async def resumed(self) -> "Unit":
         """Return the unit for this session's next transaction: this one, unless another process has appended events."""
         ledger, self.ledger = self.ledger, Ledger(self._session, self._key, self._touched.add, self._now)
-        if not await self.ledger.continues(ledger):
+        appended, self._appended_by_others = self._appended_by_others, 0
+        if not await self.ledger.continues(ledger, appended):
             self._session.expunge_all()
             return Unit(self._session, self._key, self._now)
         self._touched.clear()
-        self.incidents.forget_titles()
+        self.incidents.forget(())
         # An alert that is sent again changes without an event.
         self.alerts = Alerts(self._session, self._touched.add, self.flush)
         return self
+
+    def outlasts(self, later: "Unit") -> bool:
+        """Take note of a later commit, and return whether what this unit has read about the grouping is still valid."""
+        self.incidents.forget(later.touched)
+        self._appended_by_others += len(later.ledger.written)
+        return not (later.alerts.changed or later.ties.changed or later.incidents.opened_or_ended)
 
     async def flush(self) -> None:
         """Write the pending incidents and alerts, and the grouping data about them."""
@@ -168,7 +176,7 @@ class Database:
         self._engines: _Engines | None = None
         self._key: LedgerKey | None = None
         self._writing = WriteLock()
-        self._last_committed: Unit | None = None
+        self._resumable: Unit | None = None
         self._listeners: list[Listener] = []
 
     async def open(self) -> None:
@@ -198,7 +206,7 @@ class Database:
     async def close(self) -> None:
         """Close all connections. It is safe to call this more than once."""
         engines, self._engines = self._engines, None
-        self._last_committed = None
+        self._resumable = None
         if engines is not None:
             await engines.dispose()
 
@@ -210,13 +218,13 @@ class Database:
 
         Args:
             after: The caller's previous transaction. The incidents, grouping keys and senders that it read are reused,
-                unless another transaction has written since.
+                unless they may have changed since.
             urgent: Whether to take priority over this process's ordinary writers. Use it for pages and critical alerts.
         """
         engines, key = self._opened()
         async with self._writing.held(urgent=urgent):
-            last = after if after and after is self._last_committed and not after.ties.depend_on_alerts else None
-            self._last_committed = None
+            earlier, self._resumable = self._resumable, None
+            last = after if after and after is earlier and not after.ties.depend_on_alerts else None
             session = last._session if last else AsyncSession(engines.writing, expire_on_commit=False)
             try:
                 # A rollback or a new connection, which may follow a failover, forgets which words are indexed.
@@ -233,7 +241,8 @@ class Database:
                     self.failed_at = time.monotonic()
                 await asyncio.shield(session.close())
                 raise
-            self._last_committed, touched = unit, unit.touched
+            self._resumable = earlier if earlier and not after and earlier.outlasts(unit) else unit
+            touched = unit.touched
             self.committed_at = time.monotonic()
             if self._announced + 1 in unit.ledger.written:
                 self._announced = unit.ledger.written[-1]

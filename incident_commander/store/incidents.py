@@ -46,6 +46,9 @@ class Incidents:
 
     Args:
         flush: Writes all pending changes of the transaction's repositories.
+
+    Attributes:
+        opened_or_ended: Whether an incident was added, ended or reopened.
     """
 
     def __init__(
@@ -54,6 +57,7 @@ class Incidents:
         self._session = session
         self._touch = touch
         self._flush_all = flush
+        self.opened_or_ended = False
         self._held: dict[IncidentId, str] = {}
         self._known: dict[IncidentId, Incident] = {}
         self._unsaved: dict[IncidentId, Incident] = {}
@@ -72,6 +76,7 @@ class Incidents:
         """
         self._known[incident.id] = self._unsaved[incident.id] = incident
         self._new[incident.id] = datetime.now(UTC)
+        self.opened_or_ended = True
         self._touch(incident.id)
 
     async def get(self, incident_id: IncidentId) -> Incident:
@@ -98,9 +103,12 @@ class Incidents:
         """Cache a document that another query in this transaction has read, so that it is not read again."""
         self._held[incident_id] = document
 
-    def forget_titles(self) -> None:
-        """Empty the cache of titles, so that it does not outlive the transaction that filled it."""
+    def forget(self, incidents: Iterable[IncidentId]) -> None:
+        """Remove these incidents from the cache, because another transaction has changed them."""
         self._titled.clear()
+        for incident_id in incidents:
+            self._known.pop(incident_id, None)
+            self._held.pop(incident_id, None)
 
     async def update(self, incident: Incident) -> None:
         """Store an incident's current state.
@@ -108,7 +116,7 @@ class Incidents:
         Raises:
             UnknownIncident: The incident was never added.
         """
-        await self.get(incident.id)
+        self.opened_or_ended |= (await self.get(incident.id)).ended_at != incident.ended_at
         self._known[incident.id] = self._unsaved[incident.id] = incident
         self._touch(incident.id)
 

@@ -307,10 +307,12 @@ class Ledger:
         """Return whether this installation signed exactly this order."""
         return self._key.signed(order.signed, order.signature)
 
-    async def continues(self, earlier: "Ledger") -> bool:
-        """Return whether the ledger is known to end where an earlier transaction left it."""
+    async def continues(self, earlier: "Ledger", appended: int) -> bool:
+        """Return whether the ledger is known to have grown by exactly `appended` events since an earlier
+        transaction.
+        """
         left = earlier._head or earlier._began_at
-        return left is not None and (await self._end())[0] == left[0]
+        return left is not None and (await self._end())[0] == left[0] + appended
 
     @property
     def written(self) -> range:

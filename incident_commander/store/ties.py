@@ -88,11 +88,15 @@ class _Row:
 
 
 class Ties:
-    """Provides access to the ties (the grouping keys of incidents) within one transaction."""
+    """Provides access to the ties (the grouping keys of incidents) within one transaction.
+
+    `changed` says whether any tie was written or deleted.
+    """
 
     def __init__(self, session: AsyncSession, incidents: Incidents) -> None:
         self._session = session
         self._incidents = incidents
+        self.changed = False
         self._rows: dict[str, dict[IncidentId, _Row]] = {}
         self._unsaved: dict[_Pair, _Row] = {}
         self._left_firing: set[IncidentId] = set()
@@ -193,6 +197,7 @@ class Ties:
     async def flush(self) -> None:
         """Write the new and changed ties. Their incidents must have been written."""
         unsaved, self._unsaved = self._unsaved, {}
+        self.changed |= bool(unsaved)
         new, changed = [], []
         for (incident_id, key), row in unsaved.items():
             columns = {"rules": row.rules, "first_at": row.first_at, "last_at": row.last_at}
@@ -208,6 +213,7 @@ class Ties:
 
     async def remove(self, incident_id: IncidentId) -> None:
         await self._session.execute(delete(IncidentTieRow).where(col(IncidentTieRow.incident_id) == incident_id))
+        self.changed = True
         self._unsaved = {pair: row for pair, row in self._unsaved.items() if pair[0] != incident_id}
         for rows in self._rows.values():
             rows.pop(incident_id, None)

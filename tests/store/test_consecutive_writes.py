@@ -26,7 +26,7 @@ async def test_a_following_transaction_sees_what_is_stored(home, between):
         async with database.write(first) as second:
             assert (await second.incidents.get("inc-1")).title == ("new" if "process" in between else "old")
             await second.ledger.append(new_event("last"))
-        assert (second is first) == (between == "nobody")
+        assert (second is first) == (between in ("nobody", "this process"))
         async with other.read() as unit:
             assert (await unit.ledger.verify()).valid
 
