@@ -137,7 +137,22 @@ def identify(labels: Mapping[str, str], known: frozenset[str] = frozenset()) -> 
     Args:
         known: The services of the topology. A label whose value is one of these is taken as the service.
     """
+    instance = labels.get("instance", "")
+    shared = _of_all_instances(frozenset(labels.items() - {("instance", instance)}))
+    is_settled = shared and shared.names[0] not in instance and (not known or shared.names[0] in known)
+    if shared and is_settled and not _is(_host(instance.strip()), "tools"):
+        return shared
     return _identify(frozenset(labels.items()), known)
+
+
+@lru_cache(maxsize=2048)
+def _of_all_instances(labels: frozenset[tuple[str, str]]) -> Identity | None:
+    """Return the identity that a service's instances share, or None if the `instance` label may be a part of it."""
+    read = _read(labels)
+    if "instance" in read or "service" not in read or _is(_plain(read["service"]), "tools"):
+        return None
+    of_machine = any(_is(_scrape(read.get(name, "")), "machine_tools") for name in ("job", "service"))
+    return None if of_machine else _identify(labels, frozenset())
 
 
 @lru_cache(maxsize=2048)

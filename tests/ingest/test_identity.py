@@ -223,3 +223,19 @@ def test_words_that_mean_other_things_too_are_no_stage_by_themselves(
 )
 def test_names_that_differ_by_their_stage_alone(one: str, other: str, apart: bool) -> None:
     assert are_stages_apart(one, other) is are_stages_apart(other, one) is apart
+
+
+@pytest.mark.parametrize(
+    ("labels", "instance", "node", "namespace"),
+    [
+        ({}, "10.0.7.21:8080", None, "monitoring"),
+        ({}, "tickets:8080", "tickets", "monitoring"),
+        ({}, "blackbox:9115", None, None),
+        ({"job": "node-exporter"}, "10.0.7.21:9100", "10.0.7.21", None),
+    ],
+)
+def test_an_instance_that_matters_is_not_treated_like_the_others_of_its_service(labels, instance, node, namespace):
+    labels = {"service": "tickets", "namespace": "monitoring", **labels}
+    identify({**labels, "instance": "10.0.7.20:8080"})
+    about = identify({**labels, "instance": instance})
+    assert (about.service, about.node, about.namespace) == ("tickets", node, namespace)
