@@ -15,7 +15,7 @@ ALERT = {"name": "Anon", "service": "x", "severity": "critical"}
 BLOCKS = [
     block
     for page in sorted((REPOSITORY / "docs" / "running").glob("*.md"))
-    for block in re.findall(r"```\n(.*?)```", page.read_text(), flags=re.DOTALL)
+    for block in re.findall(r"```\w*\n(.*?)```", page.read_text(), flags=re.DOTALL)
 ]
 
 
