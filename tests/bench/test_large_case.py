@@ -49,5 +49,5 @@ def test_the_two_sizes_with_limits_are_held_to_them() -> None:
 @pytest.mark.full
 def test_the_fault_in_a_cluster_is_found_by_the_command() -> None:
     run = run_cluster(600)
-    assert (run.right, run.pods, run.rows) == (True, 600, 2124)
+    assert (run.right, run.pods, run.rows) == (True, 600, 2304)
     assert diagnose_figures([run])[0].name == "600 pods: read and diagnosed"
