@@ -189,7 +189,7 @@ class Database:
             UnsupportedDatabase: the URL is for another kind of database.
         """
         reading = async_engine(self._url, READERS, SLOW_ANSWER_SECONDS)
-        engines = _Engines(async_engine(self._url, 1), reading, async_engine(self._url, URGENT_READERS))
+        engines = _Engines(async_engine(self._url, 1, writes=True), reading, async_engine(self._url, URGENT_READERS))
         try:
             async with AsyncSession(engines.reading) as session:
                 self._announced = (await session.execute(_NEWEST)).scalar_one()

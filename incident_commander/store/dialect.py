@@ -51,6 +51,12 @@ ABANDONED_MS = 20_000
 PostgreSQL then ends the transaction and releases its lock.
 """
 
+_SQLITE_WRITER = ("temp_store=MEMORY", "cache_size=-32000", "wal_autocheckpoint=4000")
+"""The settings that halve the bytes written and read for each alert. They do not affect durability.
+
+They keep statement journals in memory, cache up to 32 MB of pages, and run a checkpoint after 16 MB instead of 4 MB.
+"""
+
 _PG_KEEPALIVES = {"tcp_keepalives_idle": 20, "tcp_keepalives_interval": 5, "tcp_keepalives_count": 3}
 """The settings that make PostgreSQL end the session of a vanished client after 35 seconds, and release its locks."""
 _PG_TIMEOUTS = {"lock_timeout": BUSY_TIMEOUT_MS, "idle_in_transaction_session_timeout": ABANDONED_MS}
@@ -80,11 +86,13 @@ class _SqliteConnection(Protocol):
     def cursor(self) -> _Cursor: ...
 
 
-def async_engine(url: str, connections: int, answer_seconds: float = ANSWER_SECONDS) -> AsyncEngine:
+def async_engine(
+    url: str, connections: int, answer_seconds: float = ANSWER_SECONDS, *, writes: bool = False
+) -> AsyncEngine:
     """Create an engine whose transactions are read-only or, with the WRITES option, serialised writes.
 
     It opens up to `connections` connections on demand, and keeps them open. On PostgreSQL, a statement fails if it
-    gets no answer within `answer_seconds`.
+    gets no answer within `answer_seconds`. `writes` tunes SQLite's connections for writing.
 
     Raises:
         UnsupportedDatabase: The URL is for neither SQLite nor PostgreSQL.
@@ -100,7 +108,7 @@ def async_engine(url: str, connections: int, answer_seconds: float = ANSWER_SECO
             pool_use_lifo=True,
             connect_args={"factory": DriverConnection},
         )
-        event.listen(engine.sync_engine, "connect", _prepare_sqlite)
+        event.listen(engine.sync_engine, "connect", partial(_prepare_sqlite, _SQLITE_WRITER if writes else ()))
         event.listen(engine.sync_engine, "begin", _begin_sqlite)
         event.listen(engine.sync_engine, "engine_disposed", close_threads)
         return engine
@@ -236,7 +244,7 @@ def _insert_from_json(table: Table, names: tuple[str, ...]) -> Insert:
     return insert(table).from_select(names, select(rows), include_defaults=False)
 
 
-def _prepare_sqlite(connection: _SqliteConnection, _record: object) -> None:
+def _prepare_sqlite(pragmas: Sequence[str], connection: _SqliteConnection, _record: object) -> None:
     # The driver must not begin transactions implicitly; the `begin` listener does it.
     connection.isolation_level = None
     # Invalid UTF-8 must not abort the query: the ledger's verification reports such a row.
@@ -247,6 +255,7 @@ def _prepare_sqlite(connection: _SqliteConnection, _record: object) -> None:
         "journal_mode=WAL",
         "synchronous=FULL",
         "foreign_keys=ON",
+        *pragmas,
     ):
         cursor.execute(f"PRAGMA {pragma}")
     cursor.close()
