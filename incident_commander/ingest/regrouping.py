@@ -28,6 +28,7 @@ This allows ten rules in each of the two groups of alerts. More rules than that 
 
 _OUTLASTED = "It began long before the outage that it was merged with, and is still firing after it."
 _MOST_LEFT_OVER, _ARRIVALS_READ = 20, 200
+"""Older alerts that outlast an outage move to a new incident only if at most `_MOST_LEFT_OVER` are firing."""
 
 
 class CannotRegroup(Exception):

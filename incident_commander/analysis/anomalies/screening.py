@@ -35,6 +35,7 @@ Alerts fire with a delay, so the last samples before an alert may already be abn
 """
 _SMALLEST_REFERENCE_SHARE = 0.15
 _SMALLEST_REFERENCE = 8
+"""The minimum number of samples in a reference period."""
 _STEP_FACTOR = 4.0
 """If a series steps up to this many times its earlier maximum and stays there, its reference ends at the step."""
 _SHORT = 30

@@ -24,6 +24,7 @@ from .view import Cluster
 _CONNECTED = timedelta(hours=1)
 """Two problems are treated as unrelated if their start times differ by more than this."""
 _TOGETHER = timedelta(minutes=15)
+"""Workloads share one defect if they stop reaching the same address within this time of each other."""
 _LASTING, _LASTING_IF_POSSIBLE = timedelta(minutes=10), timedelta(minutes=30)
 """How long a defect must have lasted to be a risk. Rollouts and new nodes cause brief failures that need no fix."""
 MOST_AFFECTED = 50

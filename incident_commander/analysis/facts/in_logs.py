@@ -22,6 +22,7 @@ MONITORING = "monitoring_denied"
 """The form of a rejected login by an exporter, which affects no user."""
 
 _MORE_OFTEN = 4.0
+"""A known error is evidence if it is at least this many times as frequent as before."""
 _HOLDS_SECONDS, _OVER_SECONDS = 600.0, 60.0
 _SURE = 6
 """The number of lines at which an error counts in full."""

@@ -15,6 +15,7 @@ _FADES_SECONDS = 120.0
 _NEW_ALERT = 0.8
 """The weight of an observation that can explain only the later alerts."""
 _DAY_SECONDS, _AS_HIGH = 86400.0, 0.7
+"""An earlier day's load counts as equally high if it reached the share `_AS_HIGH` of today's increase."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,6 +21,7 @@ PULL = 0.02
 This is the penalty, in log loss per example, for changing a weight by 100% of its starting value.
 """
 _LEAST_FACTOR, _MOST_FACTOR = 0.25, 3.0
+"""By default, a fitted weight stays between these multiples of its starting value."""
 _STEPS, _FIRST_STEP = 300, 0.05
 
 

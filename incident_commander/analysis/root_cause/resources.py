@@ -25,6 +25,7 @@ FAULT_OF_RESOURCE: dict[Resource, FaultKind] = {
     "disk": "disk_full",
 }
 _USED_UP = 0.88
+"""A resource counts as full throughout the window if its median usage is at least this share of its capacity."""
 _ABOUT_TO = 0.7
 _JUMP_SECONDS = 45.0
 

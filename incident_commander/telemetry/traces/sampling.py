@@ -31,6 +31,7 @@ MOST_SPANS = 100_000
 
 _SLOW_FACTOR = 1.5
 _LEAST_SLOW_MS = 50.0
+"""A slow request takes at least this long, and at least `_SLOW_FACTOR` times the usual 95th percentile."""
 _MOST_GAPS = 3
 
 

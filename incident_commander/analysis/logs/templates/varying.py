@@ -16,8 +16,11 @@ from .spans import merge_spans
 from .words import MANY, expects_value, is_resource_name, meaningful_words
 
 _MANY_IN_PROSE = 6
+"""The number of distinct plain words that make a position in a sentence a variable."""
 _LITTLE_CONTEXT = 8
+"""The same number for the first word, or for a line that has only one other meaningful word."""
 _VERY_MANY = 10
+"""The same number for status words in capital letters and for inflected verbs, such as `started`."""
 _MOST_ROUNDS = 6
 _STATE = re.compile(r"[A-Z][A-Z_]+(?: .*)?|[A-Za-z]+(?:ed|ing)")
 _FUNCTION_NAME = re.compile(r"[A-Za-z][a-z]+(?:[A-Z][a-z]*)+")

@@ -53,6 +53,7 @@ async def load_findings(place: Place, service: ServiceName, db: DbInstance, wind
     if statements := _top(series, _SQL, window):
         found.append(finding("sql", f"top SQL of {db.id} by active sessions", statements, total.since))
     locks = _load((each for each in series if _LOCK.search(each.name(_WAIT))), window)
+    # Lock waits matter only if they affect at least a quarter of the active sessions.
     if locks is None or locks.now < max(_LEAST_SESSIONS, total.now / 4):
         return tuple(found)
     waiting = f"{db.id} has {locks.text('sessions that wait for locks')}"
