@@ -144,15 +144,17 @@ async def test_the_header_counts_only_from_a_trusted_proxy(tmp_path):
 
 
 async def test_the_command_manages_people(team, tmp_path):
-    async def people(line):
+    async def people(line, exit_code=0):
         run = (CliRunner().invoke, command_line(["people"]), f"people {line}")
-        return (await asyncio.to_thread(*run, env={"IC_DATA_DIR": str(tmp_path)})).output
+        result = await asyncio.to_thread(*run, env={"IC_DATA_DIR": str(tmp_path)})
+        assert result.exit_code == exit_code, result.output
+        return result.output
 
     assert "/ops/account#invitation=" in await people("invite Grace viewer")
     assert "can still see all services" in await people("roles grace responder:checkout")
     assert "can still see all services" in await people("invite Grace responder:checkout")
     assert "Warning" not in await people("invite Grace viewer")
-    assert "is not a role" in await people("roles grace boss")
+    assert "is not a role" in await people("roles grace boss", exit_code=2)
     await people("roles grace viewer Approver:checkout")
     assert await people("list") == "Grace\tinvited\tviewer, approver:checkout\n"
     await subscription_keys(team.commander.database)

@@ -37,6 +37,7 @@ def test_a_read_changes_nothing() -> None:
     reads = {
         call.partition(":")[2] for spec in CATALOGUE.actions.values() for m in spec.on.values() for call in m.reads
     }
+    assert reads
     assert all(read.startswith(("Describe", "Get", "List")) for read in reads)
 
 

@@ -218,6 +218,8 @@ def test_a_cure_is_never_run_on_another_resource_of_the_service(incident, resour
 
 def test_a_cure_that_no_metric_can_verify_is_recommended_instead_of_waiting_for_approval(incident):
     case, (restore, _) = incident(defect("cart", RESTORE), "api")
+    assert restore.cure is not None
+    assert restore.checks == ()
     said = refusal(restore, diagnosis.examine(case).diagnosis, IncidentRecord(case.incident, ()))
     assert said.startswith("Recommended action: Restore ReservedConcurrentExecutions of cart from 3 to 100.")
 

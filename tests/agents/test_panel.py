@@ -59,7 +59,9 @@ def test_every_judgement_scores_every_plan() -> None:
 
 def test_a_vote_carries_every_observation_that_its_judgement_names() -> None:
     plans = propose(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
-    for cast in votes(OVERLOADED.case(), plans):
+    ballots = votes(OVERLOADED.case(), plans)
+    assert len(ballots) == 5
+    for cast in ballots:
         assert cast.judgement is not None
         assert cast.judgement.evidence
         assert {each.reference() for each in cast.cited} == set(cast.judgement.evidence)
@@ -82,7 +84,9 @@ def test_in_a_second_round_each_voter_names_what_the_others_cited_and_it_found_t
     case = OVERLOADED.case()
     plans = propose(case, OVERLOAD, CATALOGUE).plans
     shared = cited_by_all(case, plans)
-    for cast in votes(case, plans, shared):
+    ballots = votes(case, plans, shared)
+    assert len(ballots) == 5
+    for cast in ballots:
         assert cast.judgement is not None
         assert set(cast.judgement.evidence) == {each.reference() for each in cast.cited}
         assert cast.judgement.reason.endswith("that other agents cited.")
@@ -109,6 +113,7 @@ def test_what_a_liar_invents_moves_nobody(invented: list[Evidence], liar: Voter)
     honest = tuple(
         {each.reference(): each for cast in votes(case, plans) for each in cast.cited if cast.voter != liar}.values()
     )
+    assert honest
     altered = tuple(each.model_copy(update={"weight": each.weight + 100.0}) for each in honest)
     for plain, told in zip(votes(case, plans, honest), votes(case, plans, (*honest, *altered, *invented)), strict=True):
         assert plain.judgement is not None

@@ -47,6 +47,7 @@ def test_only_what_can_be_done_here_is_put_to_the_vote() -> None:
 
 def test_every_plan_has_checks_and_an_undo_where_there_is_one() -> None:
     proposal = propose(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE)
+    assert len(proposal.plans) > 1
     for plan in proposal.plans[:-1]:
         assert plan.action is not None
         CATALOGUE.check(plan.action, "api")

@@ -34,7 +34,9 @@ def test_a_plan_is_explained_by_what_it_does_and_its_cause() -> None:
 
 @pytest.mark.parametrize("shop", [OVERLOADED, CALM], ids=["overloaded", "calm"])
 def test_every_vote_begins_with_a_sentence_that_fits_on_a_card(shop: Shop) -> None:
-    for vote in votes(shop.case(), PLANS):
+    ballots = votes(shop.case(), PLANS)
+    assert len(ballots) == 5
+    for vote in ballots:
         assert vote.judgement is not None
         reason = vote.judgement.reason
         assert reason[0].isupper(), reason

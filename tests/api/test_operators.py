@@ -77,7 +77,9 @@ async def test_without_the_token_no_guarded_route_does_anything(tmp_path: Path) 
 
 async def test_every_guarded_route_tells_in_the_document_that_it_asks_for_the_token(served: Served) -> None:
     paths = served.app.openapi()["paths"]
-    for method, path in guarded(served.app):
+    routes = guarded(served.app)
+    assert routes
+    for method, path in routes:
         operation = paths[path][method.lower()]
         assert operation["security"] == [{"operator": []}], path
         assert {"401", "429"} <= set(operation["responses"]), path
@@ -154,5 +156,8 @@ async def test_without_any_token_the_remedy_is_to_make_one(kept: tuple[KeptToken
 
 
 def test_no_route_is_kept_out_of_the_document_that_these_tests_go_by() -> None:
-    for source in Path(api.__file__).parent.glob("*.py"):
-        assert "include_in_schema" not in source.read_text(), source.name
+    sources = list(Path(api.__file__).parent.rglob("*.py"))
+    assert sources
+    for source in sources:
+        hidden = [line for line in source.read_text().splitlines() if "include_in_schema" in line]
+        assert all("@router.head(" in line for line in hidden), source.name

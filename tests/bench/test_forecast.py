@@ -26,15 +26,19 @@ def test_a_seed_gives_the_same_series_twice_and_another_seed_others() -> None:
 
 
 def test_a_series_that_never_crosses_stays_on_its_side_of_the_limit() -> None:
-    for each in simulated(range(4)):
-        if not each.crosses:
-            known = each.values[np.isfinite(each.values)]
-            assert (known < each.limit).all() if each.direction == "above" else (known > each.limit).all()
+    harmless = [each for each in simulated(range(4)) if not each.crosses]
+    assert harmless
+    for each in harmless:
+        known = each.values[np.isfinite(each.values)]
+        assert known.size
+        assert (known < each.limit).all() if each.direction == "above" else (known > each.limit).all()
 
 
 def test_a_series_is_asked_about_before_it_crosses_only() -> None:
-    for each in simulated(range(4)):
-        assert all(row < each.crosses[0] for row in each.asked if each.crosses)
+    crossing = [each for each in simulated(range(4)) if each.crosses]
+    assert crossing
+    for each in crossing:
+        assert max(each.asked) < each.crosses[0]
 
 
 def test_a_forecaster_sees_the_rows_up_to_where_it_is_asked_only() -> None:
@@ -124,5 +128,5 @@ def test_a_folder_without_series_is_named_with_the_remedy(tmp_path: Path) -> Non
 
 def test_constant_and_nearly_empty_series_are_forecast_or_left_out(tmp_path: Path) -> None:
     write_series(tmp_path, [5.0] * 240)
-    for case in given(tmp_path):
-        assert all(not each.warned for each in ask(time_to_limit, case) if each.actual is None)
+    forecasts = [each for case in given(tmp_path) for each in ask(time_to_limit, case)]
+    assert {(each.actual, each.warned) for each in forecasts} == {(None, False)}

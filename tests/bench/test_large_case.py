@@ -23,7 +23,9 @@ def test_a_case_holds_a_day_of_every_metric_and_reads_without_surprises(tmp_path
 def test_the_same_seed_writes_the_same_case(tmp_path: Path) -> None:
     for name in ("one", "other"):
         write_large_case(tmp_path / name, 4, 3)
-    for path in sorted((tmp_path / "one").rglob("*.*")):
+    files = sorted((tmp_path / "one").rglob("*.*"))
+    assert files
+    for path in files:
         assert path.read_bytes() == (tmp_path / "other" / path.relative_to(tmp_path / "one")).read_bytes()
 
 

@@ -59,7 +59,10 @@ def test_a_body_is_read_by_the_endpoint_for_its_format(endpoint: str, body: obje
 
 
 def test_a_change_is_shown_as_one() -> None:
-    shown = tried(body={"routing_key": KEY, "payload": {"summary": "lifts 4.2 is live"}}).stdout
+    body = {"routing_key": KEY, "payload": {"summary": "lifts 4.2 is live"}}
+    read = json.loads(tried("--json", body=body).stdout)
+    assert (read["alerts"], [change["summary"] for change in read["changes"]]) == ([], ["lifts 4.2 is live"])
+    shown = tried(body=body).stdout
     assert "This is a change" in shown
     assert "lifts 4.2 is live" in shown
 
@@ -90,7 +93,9 @@ def test_a_refusal_exits_with_1_and_says_why_an_own_file_does_not_apply() -> Non
 
 def test_a_file_that_is_not_json_is_refused(tmp_path: Path) -> None:
     (tmp_path / "body.txt").write_text("state=red")
-    assert "this is not JSON" in tried("body.txt").stdout
+    refused = tried("body.txt")
+    assert refused.exit_code == 1
+    assert "not JSON" in refused.stdout
 
 
 @pytest.mark.parametrize("setting", [".", "probes.toml", '["probes.toml"]'])

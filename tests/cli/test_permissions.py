@@ -186,7 +186,9 @@ def test_keys_in_secrets_manager_are_those_of_the_prefix(tmp_path: Path) -> None
 @pytest.mark.parametrize("account", ["", "pay"])
 def test_every_action_is_an_operation_that_aws_has(tmp_path: Path, account: str) -> None:
     known = get_session()
-    for statement in everything(tmp_path, account):
+    statements = everything(tmp_path, account)
+    assert statements
+    for statement in statements:
         for action in statement.actions:
             prefix, _, name = action.partition(":")
             services = {"bedrock": _BEDROCK, "bedrock-agentcore": _AGENT_CORE}.get(
@@ -213,6 +215,7 @@ def test_every_type_of_resource_has_arns(tmp_path: Path) -> None:
     """A new type without them would fail where somebody asks for the policy."""
 
     types = {type for spec in load_catalogue().actions.values() for type in spec.on}
+    assert types
     assert all(f"\n{type} = [" in PERMISSIONS_FILE.read_text() for type in types)
 
 

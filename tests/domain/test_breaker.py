@@ -69,6 +69,8 @@ def test_calls_that_fail_together_are_one_failure(breaker: Breaker, clock: Hands
         breaker.failed("x")
     clock.shown = 10.0
     breaker.enter()
+    with pytest.raises(BreakerOpen, match="in 10 s"):
+        breaker.enter()
 
 
 def test_a_trial_that_never_ends_keeps_nobody_out_for_ever(breaker: Breaker, clock: Hands) -> None:
@@ -77,3 +79,5 @@ def test_a_trial_that_never_ends_keeps_nobody_out_for_ever(breaker: Breaker, clo
     breaker.enter()
     clock.shown = 20.0
     breaker.enter()
+    with pytest.raises(BreakerOpen, match="in 10 s"):
+        breaker.enter()

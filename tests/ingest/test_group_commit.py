@@ -155,6 +155,8 @@ async def test_an_alert_does_not_wait_behind_queued_writers(bench: IntakeBench) 
         for _ in range(20):
             await asyncio.sleep(0)
     await sent
+    assert len(await bench.incidents()) == 1
+    assert not investigation.done()
     stored.set()
     await investigation
 

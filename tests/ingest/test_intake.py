@@ -131,8 +131,9 @@ async def test_a_mere_re_sending_leaves_no_event(bench: Bench) -> None:
 
 async def test_a_changed_text_is_told(bench: Bench) -> None:
     await bench.accept(alert(summary="some fail"))
-    await bench.accept(alert(summary="all fail"))
-    assert (await bench.events())[-1].payload["reason"] == "The alert's text changed."
+    assert await bench.accept(alert(summary="all fail")) == ["resent"]
+    assert await bench.kinds() == ["incident.opened", "alert.grouped", "alert.resent"]
+    assert "text changed" in (await bench.events())[-1].payload["reason"]
 
 
 async def test_one_alert_through_two_doors_is_one_incident_with_two_sources(bench: Bench) -> None:

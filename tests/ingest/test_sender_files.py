@@ -68,7 +68,9 @@ def damaged(value: JsonValue) -> Iterator[JsonValue]:
 
 @each_built_in
 def test_a_field_of_an_unexpected_type_never_loses_the_alert(sender: Sender) -> None:
-    for body in damaged(next(example_bodies(sender))):
+    bodies = list(damaged(next(example_bodies(sender))))
+    assert bodies
+    for body in bodies:
         parsed = read_webhook(sender, body, NOW)
         assert [alert.canonical() for alert in parsed.alerts] or "ignored" in parsed.notes[-1], body
 

@@ -6,7 +6,9 @@ from ..running import REPOSITORY
 
 
 def test_no_generated_page_is_stale():
-    for name, markdown in generated_pages().items():
+    pages = generated_pages()
+    assert pages
+    for name, markdown in pages.items():
         committed = (REPOSITORY / "docs/reference" / name).read_text(encoding="utf-8")
         assert committed == markdown, f"docs/reference/{name} is stale; run `scripts/docs --generate`"
 

@@ -140,7 +140,8 @@ async def test_a_note_about_omitted_lines_is_not_evidence():
     note = "[12 more lines were left out]"
     overview = overview_with("mill", Section("errors", [note], is_by_service=True))
     done, _ = await investigated(lambda sent: answer("cause", note, component="mill"), overview)
-    assert done.rejected[0].title.startswith("No quotation is evidence about mill.")
+    assert (done.suggestions, done.conclusion) == ((), None)
+    assert "evidence about mill" in done.rejected[0].title
 
 
 async def test_an_answer_is_read_as_models_write_it():
@@ -202,9 +203,14 @@ async def test_a_model_that_only_calls_tools_is_reported_as_not_answering():
 
 
 async def test_each_limit_says_why_the_investigation_ended():
-    assert (await investigated(looping, most_tokens=9000))[0].ended == "The limit of 9,000 tokens was reached."
-    assert (await investigated(looping, most_seconds=0))[0].ended == "The time limit of 0 seconds was reached."
-    assert "It needs at least 4,096" in (await investigated(looping, context=1024))[0].ended
+    for limit, reason in (
+        ({"most_tokens": 9000}, "limit of 9,000 tokens"),
+        ({"most_seconds": 0}, "limit of 0 seconds"),
+        ({"context": 1024}, "at least 4,096"),
+    ):
+        done, _ = await investigated(looping, **limit)
+        assert not done.has_answer
+        assert reason in done.ended
 
 
 @pytest.mark.parametrize(

@@ -38,6 +38,7 @@ def test_there_are_exactly_the_eight_services_of_the_design() -> None:
 
 def test_with_nothing_set_none_is_on_and_each_says_what_would_switch_it_on() -> None:
     states = configured(Settings(_env_file=None).model_dump())
+    assert states
     assert not any(state.on for state in states)
     assert all("IC_AI" in state.missing for state in states)
     assert all(state.have for state in states)

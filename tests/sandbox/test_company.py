@@ -168,6 +168,7 @@ async def test_after_a_restart_the_same_alerts_are_told_again(place: Office) -> 
     run = await alerted(company)
     await company.close()
     told = alerts(place.posted[0])
+    assert told
     place.posted.clear()
     restarted = place.company()
     await restarted.let_pass(run.id, 1)

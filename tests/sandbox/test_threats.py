@@ -115,6 +115,8 @@ def test_what_is_logged_names_no_kind_of_fault(scenario: str) -> None:
         course = finish(up_to_decision(COMPANY, draw(COMPANY, scenario_named(scenario), seed)))[0]
         end = course.world.moment(course.world.seconds)
         seen = observe(course.world, Window(start=end - timedelta(minutes=15), end=end))
+        assert seen.logs
+        assert seen.metrics
         text = " ".join([*(r.message for r in seen.logs), *(f"{c.summary} {c.detail}" for c in seen.changes)]).lower()
         # A harmless line about clock skew is part of every service's background noise.
         assert not [word for word in words - {"unknown", "overload", "clock skew"} if word in text]

@@ -87,6 +87,8 @@ def test_spans_form_trees_along_the_call_graph() -> None:
     seen = observe_at("database_cascade", 2, 3900, history_seconds=600)
     calls = set(seen.topology.calls)
     by_id = {span.span_id: span for span in seen.traces}
+    assert any(span.parent_id is None for span in seen.traces)
+    assert any(span.parent_id in by_id for span in seen.traces)
     for span in seen.traces:
         if span.parent_id is None:
             assert span.service == "gateway"

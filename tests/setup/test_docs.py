@@ -76,6 +76,7 @@ def test_the_notification_routes_shown_are_valid(tmp_path: Path) -> None:
 
 def test_the_schedules_shown_are_valid(tmp_path: Path) -> None:
     examples = shown("how-to/schedules.md", "toml")
+    assert examples
     for example in examples:
         is_further_layer = example.startswith("[[schedules.")
         (tmp_path / "notify.toml").write_text(examples[0] + example if is_further_layer else example)
@@ -93,9 +94,11 @@ def test_the_permissions_shown_are_those_of_the_calls_that_telemetry_makes() -> 
 
 
 def test_every_file_that_a_document_links_to_is_there() -> None:
-    for document in DOCUMENTS:
-        for target in re.findall(r"\]\((?!https?:|#)([^)#]+)[^)]*\)", document.read_text()):
-            assert (document.parent / target).exists(), f"{document.name} links to {target}"
+    link = re.compile(r"\]\((?!https?:|#)([^)#]+)[^)]*\)")
+    links = [(document, target) for document in DOCUMENTS for target in link.findall(document.read_text())]
+    assert links
+    for document, target in links:
+        assert (document.parent / target).exists(), f"{document.name} links to {target}"
 
 
 def test_the_doors_show_the_alertmanager_configuration_and_the_events_that_are_read() -> None:

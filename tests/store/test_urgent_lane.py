@@ -80,6 +80,7 @@ async def test_the_readiness_probe_does_not_wait_for_queued_writers(database: Da
         writer, probe = asyncio.create_task(write()), asyncio.create_task(database.try_write())
         await asyncio.sleep(0)
     await probe
+    assert not writer.done()
     probed.set()
     await writer
 

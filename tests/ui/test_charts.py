@@ -62,7 +62,9 @@ def test_a_chart_with_next_to_nothing_in_it_is_drawn_all_the_same(values: tuple[
 
 @given(st.lists(st.none() | st.floats(-1e9, 1e9), min_size=1, max_size=300))
 def test_every_point_lies_within_the_drawing(values: list[float | None]) -> None:
-    for x, y in points(drawn(tuple(values)).curves[0].path):
+    found = points(drawn(tuple(values)).curves[0].path)
+    assert bool(found) == any(value is not None for value in values)
+    for x, y in found:
         assert 0 <= x <= WIDTH
         assert 0 <= y <= HEIGHT
 

@@ -124,7 +124,7 @@ def test_old_rows_are_forgotten_in_the_same_way_by_both_ways(monkeypatch: pytest
 
 def test_a_series_of_no_or_few_rows_scores_nothing() -> None:
     for n_rows in (0, 1, 50):
-        assert not score_series(np.arange(n_rows, dtype=np.float64), np.ones(n_rows)).any()
+        assert score_series(np.arange(n_rows, dtype=np.float64), np.ones(n_rows)).tolist() == [0.0] * n_rows
 
 
 def test_timestamps_that_do_not_match_the_values_are_refused() -> None:

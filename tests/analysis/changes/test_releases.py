@@ -77,11 +77,10 @@ def test_instances_that_metrics_name_differently_are_not_taken_for_silent() -> N
     hosts = tuple(
         replace(each, instance=f"10.0.0.{each.instance[-1]}") for each in seen.instances if "-old-" in each.instance
     )
-    assert all(
-        each.rule != "worse_new_instances"
-        for h in diagnosed(replace(seen, instances=hosts)).hypotheses
-        for each in h.evidence
-    )
+    assert hosts
+    rules = {each.rule for h in diagnosed(replace(seen, instances=hosts)).hypotheses for each in h.evidence}
+    assert rules
+    assert "worse_new_instances" not in rules
 
 
 def test_a_new_version_label_is_a_release_even_if_nobody_reported_it() -> None:

@@ -112,7 +112,8 @@ def test_a_queue_without_consumers_points_to_its_worker():
         discovered=(moved("broker", "rabbitmq_consumers", "count", 4, 0),),
         topology=Topology(services=services, is_partial=True),
     )
-    assert found(seen, "broker").headline.startswith("mailer is down or disconnected, and no longer consumes its queue")
+    cause = found(seen, "broker").cause
+    assert (cause.service, cause.fault) == ("mailer", "service_down")
 
 
 def test_a_machine_whose_exporters_all_answer_slowly_has_a_slow_link():
@@ -121,7 +122,9 @@ def test_a_machine_whose_exporters_all_answer_slowly_has_a_slow_link():
         for port in (9100, 9104)
     )
     seen = replace(FAILING, discovered=(*scrapes, moved("mysql", "node_filefd_allocated", "count", 90, 90)))
-    assert "slow network link" in found(seen).headline
+    diagnosis = found(seen)
+    assert diagnosis.cause.service == "mysql"
+    assert "slow network link" in diagnosis.headline
 
 
 def test_an_exporter_that_quotes_its_rejected_user_is_no_credential_fault():
@@ -180,12 +183,16 @@ def test_a_store_that_no_possible_caller_misses_is_not_down():
         discovered=(moved("redis", "up", "count", 1, 0),),
         topology=DISCOVERED.updated({"services": services}),
     )
-    assert found(seen, "redis").headline.startswith("users do not seem to be affected")
+    diagnosis = found(seen, "redis")
+    assert (diagnosis.cause, diagnosis.place) == (None, None)
+    assert "not seem to be affected" in diagnosis.headline
 
 
 def test_a_proxy_whose_probe_still_succeeds_is_not_down():
     metrics = (moved("proxy", "instances", "count", 1, 0), moved("proxy", "probe_success_ratio", "ratio", 1, 1))
-    assert found(replace(FAILING, metrics=metrics)).headline.startswith("users do not seem to be affected")
+    diagnosis = found(replace(FAILING, metrics=metrics))
+    assert (diagnosis.cause, diagnosis.place) == (None, None)
+    assert "not seem to be affected" in diagnosis.headline
 
 
 def test_the_host_name_of_the_system_itself_is_not_an_unmonitored_dependency():

@@ -50,7 +50,7 @@ def test_a_call_is_read_from_whatever_writes_it(record: LogRecord, source: str, 
 )
 def test_a_private_address_and_a_name_are_inside(source: str) -> None:
     lines = audit_lines((said(f"identity=svc-orders source={source} call=SELECT at 10.0.0.1"),))
-    assert not any(line.outside for line in lines)
+    assert [line.outside for line in lines] == [False]
 
 
 def test_an_address_that_the_identity_comes_from_anyway_is_not_strange() -> None:

@@ -190,6 +190,7 @@ def test_a_change_is_not_convicted_when_one_of_them_does_not_fit(innocent: Chang
 def test_a_reviewed_change_of_the_cause_is_told_with_its_reason() -> None:
     ranking = rank_causes(observe(cascade(), (deploy("orders-db", 335, "Pool the sessions"),)))
     assert any(e.signal == "changes" and "after the problem began" in e.what for e in ranking.hypotheses[0].against)
+    assert (leading(ranking)[0], ranking.hypotheses[0].change) == ("orders-db", None)
 
 
 def test_without_anything_to_see_nothing_is_named() -> None:

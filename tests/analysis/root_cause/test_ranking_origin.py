@@ -34,10 +34,10 @@ def heavier_requests() -> list[MetricSeries]:
     ]
 
 
-def weight(ranking: Ranking, service: str, words: str) -> float:
-    """What the evidence with these words weighs for a service; 0 without any."""
+def weight(ranking: Ranking, service: str, rule: str) -> float:
+    """Return the weight of a rule's evidence for a service, or 0 if there is none."""
     found = next(h for h in ranking.hypotheses if h.service == service)
-    return sum(e.weight for e in (*found.evidence, *found.against) if words in e.what)
+    return sum(e.weight for e in (*found.evidence, *found.against) if e.rule == rule)
 
 
 def probability(ranking: Ranking, service: str) -> float:
@@ -47,8 +47,8 @@ def probability(ranking: Ranking, service: str) -> float:
 def test_metrics_and_calls_alone_show_where_the_trouble_begins() -> None:
     ranking = rank_causes(observe(held_connections()), alerting={EDGE: at(345)})
     assert leading(ranking) == ("orders", "connection_pool_exhaustion")
-    assert weight(ranking, "orders", "of the increase at edge") > 0.5
-    assert weight(ranking, "orders-db", "of the problem in edge originates in orders-db") < -0.5
+    assert weight(ranking, "orders", "origin_of_excess") > 0.5
+    assert weight(ranking, "orders-db", "not_the_origin") < -0.5
 
 
 def test_the_clue_makes_the_cause_likelier_and_what_is_well_less_likely() -> None:
@@ -61,16 +61,16 @@ def test_the_clue_makes_the_cause_likelier_and_what_is_well_less_likely() -> Non
 def test_an_overloaded_service_is_not_acquitted_because_its_load_is_felt_below() -> None:
     ranking = rank_causes(observe(heavier_requests()), alerting={EDGE: at(345)})
     assert leading(ranking) == ("edge", "overload")
-    assert weight(ranking, "edge", "of the problem in edge originates in edge") >= 0
+    assert weight(ranking, "edge", "not_the_origin") >= 0
 
 
 def test_without_an_alert_nothing_is_said_of_it() -> None:
     ranking = rank_causes(observe(held_connections()))
-    assert weight(ranking, "orders", "of the increase at edge") == 0
+    assert weight(ranking, "orders", "origin_of_excess") == 0
 
 
 def test_a_caller_is_not_blamed_for_a_store_that_has_neither_latency_nor_errors() -> None:
     unread = [each for each in held_connections() if (each.service, each.unit) != ("orders-db", "ms")]
     ranking = rank_causes(observe(unread), alerting={EDGE: at(345)})
-    assert weight(ranking, "orders", "of the increase at edge") == 0
-    assert weight(ranking, "edge", "of the problem in edge originates in edge") < 0
+    assert weight(ranking, "orders", "origin_of_excess") == 0
+    assert weight(ranking, "edge", "not_the_origin") < 0

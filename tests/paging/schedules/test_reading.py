@@ -144,5 +144,7 @@ def test_doctor_names_each_problem(tmp_path: Path, there: Site, events: list[str
 
 def test_doctor_warns_of_gaps_unless_they_are_intended(tmp_path: Path) -> None:
     weekdays = WEEKLY.replace("2026-03-16", "2020-01-06") + 'hours = "Mon-Fri 09:00-17:00 UTC"'
-    assert "more gaps in the coming week" in doctor(tmp_path, weekdays)[1]
+    state, detail = doctor(tmp_path, weekdays)
+    assert state == "degraded"
+    assert "more gaps" in detail
     assert doctor(tmp_path, weekdays.replace("time_zone", "warn_of_gaps = false\ntime_zone"))[0] == "ok"

@@ -140,7 +140,9 @@ def test_day_and_night_layers_leave_no_gap_in_a_year(zone: str, change: str) -> 
         for who, hours in (("a", f"{change}-14:00"), ("b", f"14:00-{change}"))
     )
     on_call = OnCall({"shop": Schedule(layers=layers, time_zone=zone)}, PEOPLE, Path())
-    assert all(turn.people for turn in on_call.turns("shop", utc("2026-01-01"), utc("2027-01-01")))
+    turns = list(on_call.turns("shop", utc("2026-01-01"), utc("2027-01-01")))
+    assert len(turns) >= 2 * 365
+    assert all(turn.people for turn in turns)
 
 
 def daily(*layers: dict[str, object]) -> OnCall:

@@ -136,6 +136,7 @@ async def test_an_operator_can_declare_a_tool_read_only_unless_the_server_disagr
         (history,) = offer.tools
         assert (await history.run({})).lines == ["new-pricing was switched on"]
     (row,) = await asyncio.to_thread(knowledge_rows, settings)
+    assert row.state == "degraded"
     assert row.detail.count("is destructive or not read-only") == 2
     assert 'add read_only = ["undeclared"] to [servers.flags] in IC_MCP_SERVERS_FILE' in row.detail
 

@@ -170,7 +170,9 @@ async def test_what_cannot_be_read_is_a_problem(wiki: Wiki, path: str, reason: s
 
 async def test_a_slow_wiki_is_given_up(wiki: Wiki, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(links, "READ_SECONDS", 0.1)
-    assert "within 0.1 seconds" in (await known(wiki.team(), alert(runbook_url=f"{wiki.url}/ops/slow"))).problems[0]
+    found = await known(wiki.team(), alert(runbook_url=f"{wiki.url}/ops/slow"))
+    assert not found.runbooks
+    assert "0.1 seconds" in found.problems[0]
 
 
 @given(st.lists(st.sampled_from(["<![x", "<h1>", "</main>", "<main>", "<pre>", "<a id=a>", "&#0;", "<", "a", "\n"])))

@@ -235,7 +235,9 @@ def test_what_is_not_a_dump_is_refused_with_the_reason(tmp_path, text, reason):
 def test_a_file_over_the_size_limit_is_not_read(tmp_path):
     with (tmp_path / "kubernetes.json").open("wb") as file:
         file.truncate(2**30 + 1)
-    assert "larger than 1 GiB" in gaps(read(tmp_path))[0]
+    seen = read(tmp_path)
+    assert seen.clusters == ()
+    assert "1 GiB" in gaps(seen)[0]
 
 
 @pytest.mark.parametrize("compress", [False, True])

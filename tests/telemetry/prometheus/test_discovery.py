@@ -117,7 +117,7 @@ async def test_every_series_of_a_suspect_that_changes_is_read_as_a_rate_a_mean_o
 async def test_a_restart_of_a_counter_is_no_spike(server) -> None:
     past, url = server
     [sent] = [s for s in (await details(url, past.window, "cart")).discovered if s.metric == "sent_bytes_total"]
-    assert np.all((sent.values >= 100) & (sent.values <= 500))
+    assert 100 <= sent.values.min() <= sent.values.max() <= 500
 
 
 async def test_an_incident_has_the_catalogue_for_each_instance_of_its_suspects(server) -> None:

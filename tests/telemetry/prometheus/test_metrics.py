@@ -154,6 +154,8 @@ async def test_a_hole_in_the_samples_stays_one(server: tuple[Past, str]) -> None
     series = (await seen(server, "holes")).series["orders-queue", "queue_depth"]
     # Prometheus itself takes a sample for good for five minutes.
     inside = (series.timestamps > past.start + 1000 + 300) & (series.timestamps < past.start + 2000)
+    assert series.timestamps[0] <= past.start + 1000
+    assert series.timestamps[-1] >= past.start + 2000
     assert not inside.any()
 
 

@@ -72,5 +72,6 @@ def test_doctor_shows_the_repositories(tmp_path: Path, monkeypatch: pytest.Monke
     said = CliRunner().invoke(command_line(["doctor"]), ["doctor"]).output
     assert "ok        repositories     All repositories of 1 service can be read" in said
     monkeypatch.setenv("IC_REPOSITORIES", '{"checkout": "shop"}')
-    said = CliRunner().invoke(command_line(["doctor"]), ["doctor"]).output
-    assert "IC_REPOSITORIES: checkout is 'shop'; write owner/name" in said
+    refused = CliRunner().invoke(command_line(["doctor"]), ["doctor"])
+    assert refused.exit_code == 1
+    assert "IC_REPOSITORIES: checkout is 'shop'" in refused.output

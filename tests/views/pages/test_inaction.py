@@ -62,11 +62,17 @@ def test_a_refused_fix_is_named_with_what_refused_it(fixed, rule, live, reason, 
 
 def test_disagreement_is_claimed_only_if_the_cause_was_known(fixed):
     failed = {"quorum_reached": lambda payload: {**payload, "certificate": None}}
-    assert obstacle(escalated(fixed, "quorum.reached", **failed)).reason == "The agents did not agree on a fix."
+    found = obstacle(escalated(fixed, "quorum.reached", **failed))
+    assert (found.without_cause, found.href) == (False, "?tab=decision")
+    assert "did not agree" in found.reason
     unsure = {"diagnosis_made": lambda payload: {**payload, "verdict": "inconclusive", "location": None}}
-    assert "root cause is not known" in obstacle(escalated(fixed, "quorum.reached", **failed, **unsure)).reason
+    found = obstacle(escalated(fixed, "quorum.reached", **failed, **unsure))
+    assert (found.without_cause, found.href) == (True, "?tab=evidence")
+    assert "not known" in found.reason
     located = {"diagnosis_made": lambda payload: {**payload, "verdict": "inconclusive"}}
-    assert "traced the problem to accounts" in obstacle(escalated(fixed, "quorum.reached", **failed, **located)).reason
+    found = obstacle(escalated(fixed, "quorum.reached", **failed, **located))
+    assert (found.without_cause, found.href) == (True, "?tab=evidence")
+    assert "accounts" in found.reason
 
 
 def test_a_silence_is_named(fixed):

@@ -58,8 +58,10 @@ def test_every_tampering_is_tried() -> None:
 
 
 def test_a_forged_ballot_is_told_with_the_reason_of_the_count() -> None:
-    told = {step.name: step.detail for step in prove(RECORDING, "ballot").steps}
-    assert "'detection' does not count: bad_signature" in told["Votes recounted"]
+    (recount,) = (step for step in prove(RECORDING, "ballot").steps if step.name == "Votes recounted")
+    assert recount.state == "fail"
+    assert "'detection'" in recount.detail
+    assert "bad_signature" in recount.detail
 
 
 def test_keys_that_are_not_the_voters_make_no_valid_signature() -> None:
