@@ -46,7 +46,7 @@ async def test_an_invitation_works_once_until_it_expires_and_is_no_session(team,
     assert await accept(await team.invitation("Alan", "viewer")) == 401
 
 
-async def test_checking_an_invitation_names_its_account_until_it_is_used(team):
+async def test_checking_an_invitation_returns_its_account_until_it_is_used(team):
     visitor, body = team.visitor(), {"invitation": await team.invitation("Grace", "viewer")}
     assert (await visitor.post("/api/session/invitation/check", json=body)).json() == {"name": "Grace"}
     assert (await visitor.post("/api/session/invitation", json=body | {"password": PASSWORD})).status_code == 204
@@ -123,7 +123,7 @@ async def test_guessing_is_limited_and_locks_nobody_else_out(team):
     assert (await behind_the_same_proxy.post("/api/session", json=GRACE)).status_code == 204
 
 
-async def test_a_session_of_the_operator_token_outlasts_a_restart_but_not_the_token(tmp_path):
+async def test_an_operator_session_survives_a_restart_but_not_a_change_of_the_token(tmp_path):
     async with team_in(tmp_path) as team:
         cookie = (await team.visitor().post("/api/session", json={"name": "Ada", "token": TOKEN})).headers["set-cookie"]
     for token, name in ((TOKEN, "Ada"), (TOKEN + "-changed", "")):
@@ -164,7 +164,7 @@ async def test_the_command_manages_people(team, tmp_path):
 
 
 @given(st.lists(st.sampled_from([*ROLES, ":", ",", " ", "@", "shop", "Admin"]) | st.text(max_size=2)).map("".join))
-def test_roles_are_refused_or_read_the_same_again_and_a_scope_never_widens(written):
+def test_accepted_roles_survive_a_round_trip_and_a_scope_never_widens(written):
     teams = {"shop": ["cart"]}
     try:
         roles = parse_roles(written, teams)

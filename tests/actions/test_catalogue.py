@@ -33,7 +33,7 @@ def test_every_permission_of_the_catalogue_is_a_call_that_aws_knows() -> None:
                 assert operation in service_model(service).operation_names, (name, kind, call)
 
 
-def test_a_read_changes_nothing() -> None:
+def test_read_calls_are_limited_to_describe_get_and_list() -> None:
     reads = {
         call.partition(":")[2] for spec in CATALOGUE.actions.values() for m in spec.on.values() for call in m.reads
     }
@@ -67,7 +67,7 @@ def test_the_undo_of_blocking_lets_the_sources_through_again() -> None:
     assert undone.arguments == {"mode": "lift"}
 
 
-def test_what_mends_no_kind_of_fault_is_never_proposed() -> None:
+def test_an_action_that_fixes_no_kind_of_fault_is_never_proposed() -> None:
     asked_for = {"redrive", "pause", "runbook"}
     assert asked_for <= set(CATALOGUE.actions) - set(CATALOGUE.proposed)
     kinds = get_args(ServiceKind)
@@ -85,7 +85,7 @@ def test_the_undo_of_a_pause_resumes() -> None:
 @pytest.mark.parametrize(
     "name", ["restart", "free_storage", "grow_storage", "revoke_credentials", "redrive", "runbook"]
 )
-def test_what_cannot_be_taken_back_has_no_undo(name: ActionName) -> None:
+def test_an_irreversible_action_has_no_undo(name: ActionName) -> None:
     assert CATALOGUE.undo(CATALOGUE.action(name, SEARCH)) is None
 
 
@@ -96,7 +96,7 @@ def test_every_action_has_a_rate_and_a_cool_down_that_leaves_room_for_it() -> No
 
 
 @given(st.sampled_from(["scale_out", "raise_pool"]), st.floats(0.25, 4.0))
-def test_whatever_may_be_done_may_be_undone(name: ActionName, factor: float) -> None:
+def test_every_allowed_factor_can_be_undone(name: ActionName, factor: float) -> None:
     assert CATALOGUE.undo(CATALOGUE.action(name, SEARCH, {"factor": factor})) is not None
 
 
@@ -156,7 +156,7 @@ def test_actions_are_found_by_fault_and_kind() -> None:
         ("max_per_hour = 3", "max_per_hour = 7", "restart: .*never reached with a cool-down of 600 s"),
     ],
 )
-def test_a_typo_in_the_file_is_refused_by_key(tmp_path: Path, old: str, new: str, says: str) -> None:
+def test_the_error_for_a_typo_in_the_file_names_the_key(tmp_path: Path, old: str, new: str, says: str) -> None:
     text = ACTIONS_FILE.read_text()
     assert old in text
     path = tmp_path / "catalogue.toml"

@@ -34,7 +34,7 @@ def judged(voter: Voter, case: Case, plans: tuple[Plan, ...], shared: Collection
 @pytest.mark.parametrize(
     ("shop", "diagnosis", "action"), [(OVERLOADED, OVERLOAD, "scale_out"), (LEAKING, LEAK, "rollback")]
 )
-def test_at_least_four_agree_where_the_cause_is_clear(shop: Shop, diagnosis: object, action: str) -> None:
+def test_at_least_four_voters_agree_when_the_cause_is_clear(shop: Shop, diagnosis: object, action: str) -> None:
     assert isinstance(diagnosis, type(OVERLOAD))
     plans = propose(shop.case(), diagnosis, CATALOGUE).plans
     digest, number = Counter(judged(voter, shop.case(), plans).choice for voter in VOTERS).most_common(1)[0]
@@ -44,7 +44,7 @@ def test_at_least_four_agree_where_the_cause_is_clear(shop: Shop, diagnosis: obj
     assert chosen.action.name == action
 
 
-def test_all_choose_to_tell_a_person_where_nothing_is_wrong() -> None:
+def test_all_voters_choose_to_notify_a_person_when_nothing_is_wrong() -> None:
     plans = propose(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
     assert {judged(voter, CALM.case(), plans).choice for voter in VOTERS} == {plans[-1].digest}
 
@@ -80,7 +80,7 @@ def what(each: Evidence) -> tuple[str, str]:
     return each.signal, each.what
 
 
-def test_in_a_second_round_each_voter_names_what_the_others_cited_and_it_found_too() -> None:
+def test_in_a_second_round_each_voter_cites_the_shared_evidence_that_it_confirmed() -> None:
     case = OVERLOADED.case()
     plans = propose(case, OVERLOAD, CATALOGUE).plans
     shared = cited_by_all(case, plans)
@@ -107,7 +107,7 @@ INVENTED = st.builds(
 
 @given(invented=st.lists(INVENTED, max_size=8), liar=st.sampled_from(VOTERS))
 @settings(max_examples=25, deadline=None)
-def test_what_a_liar_invents_moves_nobody(invented: list[Evidence], liar: Voter) -> None:
+def test_invented_evidence_changes_no_vote(invented: list[Evidence], liar: Voter) -> None:
     case = OVERLOADED.case()
     plans = propose(case, OVERLOAD, CATALOGUE).plans
     honest = tuple(
@@ -122,7 +122,7 @@ def test_what_a_liar_invents_moves_nobody(invented: list[Evidence], liar: Voter)
         assert told.judgement.evidence == plain.judgement.evidence
 
 
-def test_an_observation_counts_although_its_numbers_are_others_a_moment_later() -> None:
+def test_an_observation_counts_even_if_its_values_have_changed_since() -> None:
     case = OVERLOADED.case()
     plans = propose(case, OVERLOAD, CATALOGUE).plans
     shared = cited_by_all(case, plans)
@@ -130,7 +130,7 @@ def test_an_observation_counts_although_its_numbers_are_others_a_moment_later() 
     assert judgements(case, plans, later) == judgements(case, plans, shared)
 
 
-def test_its_own_evidence_leads_a_voter_where_one_other_speaks_against_it() -> None:
+def test_a_voter_follows_its_own_evidence_when_only_one_other_disagrees() -> None:
     readings: dict[Voter, MethodJudgement] = {
         "detection": reading("detection", 0.8),
         "diagnosis": reading("diagnosis", 0.2),
@@ -140,7 +140,7 @@ def test_its_own_evidence_leads_a_voter_where_one_other_speaks_against_it() -> N
     assert reconsider("diagnosis", TWO, readings, shared)[0].choice == TWO[1].digest
 
 
-def test_three_others_whose_evidence_it_finds_too_outweigh_its_own() -> None:
+def test_confirmed_evidence_from_three_other_voters_outweighs_a_voters_own() -> None:
     readings = {voter: reading(voter, 0.8 if voter == "detection" else 0.2) for voter in VOTERS}
     shared = [each for read in readings.values() for each in read.cited]
     changed, cited = reconsider("detection", TWO, readings, shared)
@@ -150,7 +150,7 @@ def test_three_others_whose_evidence_it_finds_too_outweigh_its_own() -> None:
     assert reconsider("detection", TWO, readings, [])[0].choice == TWO[0].digest
 
 
-def test_who_has_nothing_of_its_own_to_judge_by_abstains_in_the_second_round_too() -> None:
+def test_a_voter_without_evidence_of_its_own_also_abstains_in_the_second_round() -> None:
     plans = propose(OVERLOADED.case(), OVERLOAD, CATALOGUE).plans
     shared = cited_by_all(OVERLOADED.case(), plans)
     assert judged("detection", blinded(OVERLOADED.case()), plans, shared).choice is None

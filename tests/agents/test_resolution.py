@@ -24,13 +24,13 @@ def chosen(shop: Shop, plans: tuple[Plan, ...]) -> Plan:
     return next(plan for plan in plans if plan.digest == judgement.choice)
 
 
-def test_an_overload_gets_several_plans_the_least_risky_first_and_doing_nothing_last() -> None:
+def test_plans_for_an_overload_are_ordered_by_risk_with_no_action_last() -> None:
     proposal = propose(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE)
     assert acts(proposal) == [("scale_out", SEARCH), ("rate_limit", SEARCH), None]
     assert proposal.confidence == 0.9
 
 
-def test_busy_processors_without_more_requests_get_more_instances_before_a_restart() -> None:
+def test_high_cpu_without_more_requests_gets_a_scale_out_before_a_restart() -> None:
     heavier = replace(
         OVERLOADED, broken={key: now for key, now in OVERLOADED.broken.items() if key[1] != "request_rate"}
     )
@@ -39,7 +39,7 @@ def test_busy_processors_without_more_requests_get_more_instances_before_a_resta
     assert chosen(heavier, proposal.plans).action == proposal.plans[0].action
 
 
-def test_only_what_can_be_done_here_is_put_to_the_vote() -> None:
+def test_only_available_actions_are_put_to_the_vote() -> None:
     plans = propose(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
     assert doable(plans, lambda action: action.name == "rate_limit") == plans[1:]
     assert doable(plans, lambda _: False) == plans, "a person may know how"
@@ -73,7 +73,7 @@ def test_a_plan_whose_precondition_does_not_hold_is_ruled_out_with_the_reason() 
     )
 
 
-def test_a_deploy_after_the_trouble_began_is_no_reason_to_roll_back() -> None:
+def test_a_deploy_after_the_problem_began_is_not_rolled_back() -> None:
     late = replace(LEAKING, changes=(deploy(CHECKOUT, BROKE + timedelta(minutes=5), "Keep responses in a cache"),))
     assert acts(propose(late.case(), causes((CHECKOUT, "memory_leak", 0.9)), CATALOGUE)) == [
         ("restart", CHECKOUT),
@@ -81,7 +81,7 @@ def test_a_deploy_after_the_trouble_began_is_no_reason_to_roll_back() -> None:
     ]
 
 
-def test_the_second_cause_gets_a_plan_too_and_an_unthinkable_one_does_not() -> None:
+def test_the_second_cause_gets_a_plan_but_a_very_unlikely_one_does_not() -> None:
     both = Shop(broken={**OVERLOADED.broken, **LEAKING.broken}, impact=0.1)
     found = causes((CHECKOUT, "memory_leak", 0.6), (SEARCH, "overload", 0.3), (GATEWAY, "overload", 0.01))
     assert acts(propose(both.case(), found, CATALOGUE)) == [
@@ -89,39 +89,39 @@ def test_the_second_cause_gets_a_plan_too_and_an_unthinkable_one_does_not() -> N
     ]  # fmt: skip
 
 
-def test_without_a_cause_there_is_still_something_to_refuse_where_the_trouble_shows() -> None:
+def test_without_a_cause_plans_are_still_proposed_with_zero_confidence() -> None:
     proposal = propose(OVERLOADED.case(), Diagnosis(verdict="inconclusive"), CATALOGUE)
     assert len(proposal.plans) >= 2
     assert proposal.plans[-1] == tell_a_person()
     assert proposal.confidence == 0.0
 
 
-def test_where_nothing_is_abnormal_nothing_but_telling_a_person_is_proposed() -> None:
+def test_when_nothing_is_abnormal_the_only_plan_is_to_notify_a_person() -> None:
     assert propose(CALM.case(), Diagnosis(verdict="inconclusive"), CATALOGUE).plans == (tell_a_person(),)
 
 
-def test_the_vote_goes_to_the_action_that_the_targets_own_signs_bear_out() -> None:
+def test_the_vote_goes_to_the_action_that_the_targets_metrics_support() -> None:
     plans = propose(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
     assert chosen(OVERLOADED, plans) == plans[0]
 
 
-def test_the_vote_goes_to_the_rollback_where_the_deploy_may_have_done_it() -> None:
+def test_the_vote_goes_to_the_rollback_when_the_deploy_may_be_the_cause() -> None:
     plans = propose(LEAKING.case(), causes((CHECKOUT, "memory_leak", 0.9), change="4f2a9c"), CATALOGUE).plans
     assert chosen(LEAKING, plans) == plans[0]
     assert chosen(LEAKING, (plans[1], plans[0], plans[2])) == plans[0]
 
 
-def test_the_vote_goes_to_a_person_where_the_services_say_that_they_are_well() -> None:
+def test_the_vote_is_to_notify_a_person_when_the_services_are_healthy() -> None:
     plans = propose(OVERLOADED.case(), causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
     assert chosen(CALM, plans).action is None
 
 
-def test_a_lone_gauge_that_nothing_else_bears_out_is_not_acted_upon() -> None:
+def test_a_single_gauge_without_other_evidence_leads_to_no_action() -> None:
     plans = propose(LEAKING.case(), causes((CHECKOUT, "memory_leak", 0.9)), CATALOGUE).plans
     assert chosen(Shop(broken={(CHECKOUT, "memory_utilization"): 95.0}), plans).action is None
 
 
-def test_a_pool_that_waits_for_a_database_in_trouble_is_not_raised() -> None:
+def test_a_pool_is_not_enlarged_while_it_waits_for_a_failing_database() -> None:
     waiting = Shop(
         broken={
             (DATABASE, "cpu_utilization"): 99.0, (DATABASE, "latency_p99_ms"): 900.0,
@@ -152,7 +152,7 @@ def test_a_database_that_stalls_without_more_requests_is_failed_over_rather_than
     assert action.name == "failover"
 
 
-def test_without_any_metric_it_abstains() -> None:
+def test_the_voter_abstains_without_metrics() -> None:
     case = OVERLOADED.case()
     plans = propose(case, causes((SEARCH, "overload", 0.9)), CATALOGUE).plans
     blind = replace(case, observations=replace(case.observations, metrics=()))

@@ -62,7 +62,7 @@ def test_two_lines_of_one_log_template_count_as_the_same_observation() -> None:
     assert reconsider("detection", PLANS, readings, [other])[1] == ()
 
 
-def test_every_kind_of_fault_has_words() -> None:
+def test_every_kind_of_fault_has_a_description_and_a_next_step() -> None:
     assert all(cause_phrase(fault, "search").endswith(" search") for fault in get_args(FaultKind))
     assert all("SERVICE" in fault_text(fault).next_step for fault in get_args(FaultKind))
 

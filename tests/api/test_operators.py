@@ -75,7 +75,7 @@ async def test_without_the_token_no_guarded_route_does_anything(tmp_path: Path) 
     assert ("POST", "/api/practice/reset") in routes
 
 
-async def test_every_guarded_route_tells_in_the_document_that_it_asks_for_the_token(served: Served) -> None:
+async def test_the_openapi_document_says_that_every_guarded_route_needs_the_token(served: Served) -> None:
     paths = served.app.openapi()["paths"]
     routes = guarded(served.app)
     assert routes
@@ -85,7 +85,7 @@ async def test_every_guarded_route_tells_in_the_document_that_it_asks_for_the_to
         assert {"401", "429"} <= set(operation["responses"]), path
 
 
-async def test_a_name_is_asked_for_with_the_token(served: Served) -> None:
+async def test_a_name_is_required_with_the_token(served: Served) -> None:
     token = {"Authorization": ACTING["Authorization"]}
     for name in (None, "", "x" * 65):
         headers = token if name is None else {**token, "Incident-Commander-Operator": name}
@@ -102,13 +102,13 @@ def _named(name: bytes) -> list[tuple[bytes, bytes]]:
     return [(b"Authorization", ACTING["Authorization"].encode()), (b"Incident-Commander-Operator", name)]
 
 
-async def test_a_refusal_says_how_to_show_the_token_and_shows_none(served: Served) -> None:
+async def test_a_refusal_explains_how_to_send_the_token_without_revealing_it(served: Served) -> None:
     answer = await served.client.post("/api/practice/reset", headers={"Authorization": "Bearer my-own-guess"})
     assert answer.headers["WWW-Authenticate"] == "Bearer"
     assert "my-own-guess" not in answer.text
 
 
-async def test_a_stranger_is_refused_before_the_body_is_read(served: Served) -> None:
+async def test_an_unauthenticated_request_is_refused_before_its_body_is_read(served: Served) -> None:
     answer = await served.client.post("/api/incidents/inc-1/approval", content=b"not JSON at all")
     assert_refused(answer, 401, "token")
 
@@ -136,7 +136,7 @@ async def reset_with(client: httpx.AsyncClient, token: str) -> httpx.Response:
     return await client.post("/api/practice/reset", headers={**ACTING, "Authorization": f"Bearer {token}"})
 
 
-async def test_another_token_replaces_the_one_before_while_it_serves(
+async def test_a_new_token_replaces_the_old_one_without_a_restart(
     kept: tuple[KeptToken, httpx.AsyncClient],
 ) -> None:
     token, client = kept
@@ -155,7 +155,7 @@ async def test_without_any_token_the_remedy_is_to_make_one(kept: tuple[KeptToken
     assert "operator-token --new" in assert_refused(await reset_with(client, "x"), 503, "token")["problem"]
 
 
-def test_no_route_is_kept_out_of_the_document_that_these_tests_go_by() -> None:
+def test_only_head_routes_are_left_out_of_the_openapi_document() -> None:
     sources = list(Path(api.__file__).parent.rglob("*.py"))
     assert sources
     for source in sources:

@@ -17,7 +17,7 @@ def forecast(probability: float, earliest: float | None = None, latest: float | 
     return Forecast(probability, earliest, earliest, latest, 0.0, 0.0)
 
 
-def test_a_seed_gives_the_same_series_twice_and_another_seed_others() -> None:
+def test_the_same_seed_gives_the_same_series_and_another_seed_does_not() -> None:
     first, again, other = simulated(range(1)), simulated(range(1)), simulated(range(1, 2))
     assert [each.family for each in first] == list(FAMILIES)
     for one, two, three in zip(first, again, other, strict=True):
@@ -34,21 +34,21 @@ def test_a_series_that_never_crosses_stays_on_its_side_of_the_limit() -> None:
         assert (known < each.limit).all() if each.direction == "above" else (known > each.limit).all()
 
 
-def test_a_series_is_asked_about_before_it_crosses_only() -> None:
+def test_a_series_is_only_forecast_before_it_crosses_its_limit() -> None:
     crossing = [each for each in simulated(range(4)) if each.crosses]
     assert crossing
     for each in crossing:
         assert max(each.asked) < each.crosses[0]
 
 
-def test_a_forecaster_sees_the_rows_up_to_where_it_is_asked_only() -> None:
+def test_a_forecaster_sees_no_future_rows() -> None:
     case = simulated(range(1))[0]
     seen: list[tuple[int, float]] = []
     ask(lambda times, values, *_: seen.append((values.size, float(times[-1]))), case)
     assert seen == [(row + 1, case.timestamps[row]) for row in case.asked]
 
 
-def test_scores_are_counted_as_they_say() -> None:
+def test_scores_match_their_definitions() -> None:
     right = [Asked(forecast(0.2), 500.0, 100.0), Asked(forecast(0.9, 50.0, 90.0), 80.0, 100.0)]
     early = [Asked(forecast(0.9, 10.0, 40.0), 300.0, 100.0), Asked(forecast(0.9, 10.0, None), 60.0, 100.0)]
     alarmed = [Asked(forecast(0.9, 10.0, 40.0), None, 100.0), Asked(forecast(0.1), None, 100.0)]
@@ -61,11 +61,11 @@ def test_scores_are_counted_as_they_say() -> None:
     assert scores.brier == pytest.approx((0.04 + 0.01 + 0.81 + 0.01 + 0.81 + 0.01) / 6)
 
 
-def test_a_crossing_nobody_warned_of_counts_as_no_lead_time() -> None:
+def test_a_crossing_without_a_warning_has_zero_lead_time() -> None:
     assert score_forecasts([[Asked(forecast(0.1), 50.0, 100.0)]]).lead_time_seconds == 0.0
 
 
-def test_on_one_seed_its_probabilities_are_better_than_both_peers() -> None:
+def test_the_forecast_has_better_probabilities_than_both_baselines_on_one_seed() -> None:
     result = run_forecast(seeds=range(1, 2))
     ours = result.scores["ours"].brier
     assert ours is not None
@@ -75,7 +75,7 @@ def test_on_one_seed_its_probabilities_are_better_than_both_peers() -> None:
         assert ours < theirs
 
 
-def test_peers_say_what_their_models_do() -> None:
+def test_baseline_forecasts_follow_their_models() -> None:
     times = np.arange(100.0)
     line = linear(times, 0.5 * times, 60.0, "above", 50.0)
     assert line is not None
@@ -111,7 +111,7 @@ def test_given_series_have_two_limits_that_are_crossed_and_two_that_are_not(tmp_
     assert min(above.asked) >= 120
 
 
-def test_the_command_prints_one_json_object_with_the_peers_beside(tmp_path: Path) -> None:
+def test_the_command_prints_one_json_object_that_includes_the_baselines(tmp_path: Path) -> None:
     write_series(tmp_path, [50 + 0.2 * i + (i * 7919 % 13) / 13 for i in range(240)])
     result = CliRunner().invoke(app, ["forecast", "--data", str(tmp_path), "--json"])
     assert result.exit_code == 0, result.output
@@ -126,7 +126,7 @@ def test_a_folder_without_series_is_named_with_the_remedy(tmp_path: Path) -> Non
         run_forecast(tmp_path)
 
 
-def test_constant_and_nearly_empty_series_are_forecast_or_left_out(tmp_path: Path) -> None:
+def test_a_constant_series_gets_forecasts_without_a_warning(tmp_path: Path) -> None:
     write_series(tmp_path, [5.0] * 240)
     forecasts = [each for case in given(tmp_path) for each in ask(time_to_limit, case)]
     assert {(each.actual, each.warned) for each in forecasts} == {(None, False)}

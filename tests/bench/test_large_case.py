@@ -36,7 +36,7 @@ def test_a_run_measures_the_command_in_a_process_of_its_own() -> None:
     assert run.rows == 8 * len(METRICS) * MINUTES
 
 
-def test_the_two_sizes_with_limits_are_held_to_them() -> None:
+def test_limits_apply_to_the_two_sizes_that_have_them() -> None:
     run = DiagnoseRun(
         services=1000, rows=1, megabytes=1, seconds=31, process_seconds=32, cpu_seconds=40, peak_rss_mb=500, right=True
     )

@@ -58,7 +58,7 @@ def test_a_body_is_read_by_the_endpoint_for_its_format(endpoint: str, body: obje
     assert (read["endpoint"], [alert["title"] for alert in read["alerts"]]) == (endpoint, ["Lift stands"])
 
 
-def test_a_change_is_shown_as_one() -> None:
+def test_a_change_event_is_shown_as_a_change() -> None:
     body = {"routing_key": KEY, "payload": {"summary": "lifts 4.2 is live"}}
     read = json.loads(tried("--json", body=body).stdout)
     assert (read["alerts"], [change["summary"] for change in read["changes"]]) == ([], ["lifts 4.2 is live"])
@@ -83,7 +83,7 @@ def test_a_file_is_shown_with_its_sender_and_nothing_is_stored(tmp_path: Path) -
     assert sorted(each.name for each in tmp_path.iterdir()) == ["body.json", "probes.toml"]
 
 
-def test_a_refusal_exits_with_1_and_says_why_an_own_file_does_not_apply() -> None:
+def test_a_refusal_exits_with_1_and_says_why_a_custom_file_does_not_apply() -> None:
     refused = tried("--sender", "probes.toml", body={"probe": {"id": 3}})
     assert refused.exit_code == 1
     assert "probes.toml does not apply, because the body has no state." in refused.stdout

@@ -114,7 +114,7 @@ def test_every_purpose_that_is_switched_on_is_one_statement(tmp_path: Path) -> N
     }  # fmt: skip
 
 
-def test_a_model_is_allowed_by_its_profile_and_by_what_is_behind_it(tmp_path: Path) -> None:
+def test_the_policy_allows_both_the_inference_profile_and_its_model(tmp_path: Path) -> None:
     nova = by_sid(everything(tmp_path))["AskNova"]
     assert nova.actions == ("bedrock:InvokeModel",)
     assert f"arn:aws:bedrock:eu-west-1:{ACCOUNT}:inference-profile/eu.amazon.nova-micro-v1:0" in nova.resources
@@ -122,7 +122,7 @@ def test_a_model_is_allowed_by_its_profile_and_by_what_is_behind_it(tmp_path: Pa
     assert not any("claude" in arn for arn in nova.resources)
 
 
-def test_an_id_of_ones_own_is_allowed_in_place_of_the_one_that_is_shipped(tmp_path: Path) -> None:
+def test_a_custom_id_is_allowed_instead_of_the_default(tmp_path: Path) -> None:
     own = f"arn:aws:bedrock:eu-west-1:{ACCOUNT}:application-inference-profile/x1"
     ids = {"nova-micro": own, "nova-lite": "global.amazon.nova-2-lite-v1:0", "nova-pro": "amazon.nova-pro-v1:0"}
     nova = by_sid(statements_for(settings(tmp_path, model_ids=ids), WHERE))["AskNova"]
@@ -140,7 +140,7 @@ def test_a_guardrail_is_named_without_its_version(tmp_path: Path) -> None:
     assert guard.resources == (f"arn:aws:bedrock:eu-west-1:{ACCOUNT}:guardrail/abc123def456",)
 
 
-def test_what_is_acted_on_is_named_and_what_is_not_live_is_only_read(tmp_path: Path) -> None:
+def test_live_resources_are_listed_and_the_others_are_read_only(tmp_path: Path) -> None:
     found = by_sid(everything(tmp_path))
     assert found["RestartEcsService"].resources == (f"arn:aws:ecs:eu-west-1:{ACCOUNT}:service/prod/checkout",)
     assert found["RollbackSsmParameter"].resources == (f"arn:aws:ssm:eu-west-1:{ACCOUNT}:parameter/orders/pool",)
@@ -199,7 +199,7 @@ def test_every_action_is_an_operation_that_aws_has(tmp_path: Path, account: str)
 
 
 @pytest.mark.parametrize("account", ["", "pay"])
-def test_the_document_is_one_that_iam_takes(tmp_path: Path, account: str) -> None:
+def test_the_document_is_a_valid_iam_policy(tmp_path: Path, account: str) -> None:
     document = json.loads(json.dumps(policy_document(everything(tmp_path, account))))
     assert document["Version"] == "2012-10-17"
     for statement in document["Statement"]:
@@ -228,7 +228,7 @@ def test_the_command_prints_one_document_and_says_what_it_does_not_know(tmp_path
     assert "replace it with yours" in done.stderr
 
 
-def test_with_nothing_of_aws_the_command_says_so(tmp_path: Path) -> None:
+def test_the_command_says_when_no_aws_feature_is_configured(tmp_path: Path) -> None:
     done = run(tmp_path, "doctor", "--iam", AWS_EC2_METADATA_DISABLED="true")
     assert (done.returncode, done.stdout) == (0, "")
     assert "no AWS feature is switched on" in done.stderr

@@ -25,14 +25,14 @@ def breaker(clock: Hands) -> Breaker:
     return Breaker(rest_seconds=10, longest_seconds=30, clock=clock)
 
 
-def test_what_works_is_let_through(breaker: Breaker) -> None:
+def test_calls_are_allowed_while_they_succeed(breaker: Breaker) -> None:
     for _ in range(3):
         breaker.enter()
         breaker.worked()
     assert not breaker.open
 
 
-def test_after_a_failure_nobody_is_let_through_until_the_rest_is_over(breaker: Breaker, clock: Hands) -> None:
+def test_after_a_failure_calls_are_rejected_until_the_pause_ends(breaker: Breaker, clock: Hands) -> None:
     breaker.enter()
     breaker.failed("no route")
     clock.shown = 9.9
@@ -42,7 +42,9 @@ def test_after_a_failure_nobody_is_let_through_until_the_rest_is_over(breaker: B
     breaker.enter()
 
 
-def test_after_a_rest_one_alone_tries_and_its_success_lets_all_through(breaker: Breaker, clock: Hands) -> None:
+def test_after_a_pause_one_trial_call_is_allowed_and_its_success_closes_the_breaker(
+    breaker: Breaker, clock: Hands
+) -> None:
     breaker.failed("x")
     clock.shown = 10.0
     breaker.enter()
@@ -53,7 +55,7 @@ def test_after_a_rest_one_alone_tries_and_its_success_lets_all_through(breaker: 
     breaker.enter()
 
 
-def test_each_failed_trial_doubles_the_rest_up_to_the_longest(breaker: Breaker, clock: Hands) -> None:
+def test_each_failed_trial_doubles_the_pause_up_to_the_maximum(breaker: Breaker, clock: Hands) -> None:
     breaker.failed("x")
     for rest in (10.0, 20.0, 30.0, 30.0):
         clock.shown += rest - 0.1
@@ -73,7 +75,7 @@ def test_calls_that_fail_together_are_one_failure(breaker: Breaker, clock: Hands
         breaker.enter()
 
 
-def test_a_trial_that_never_ends_keeps_nobody_out_for_ever(breaker: Breaker, clock: Hands) -> None:
+def test_a_trial_that_never_ends_does_not_block_the_next_trial(breaker: Breaker, clock: Hands) -> None:
     breaker.failed("x")
     clock.shown = 10.0
     breaker.enter()

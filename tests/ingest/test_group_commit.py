@@ -66,7 +66,7 @@ async def test_an_alert_that_cannot_be_stored_fails_alone(database: Database) ->
         assert (await unit.ledger.verify()).valid
 
 
-async def test_every_request_hears_that_the_database_takes_no_writes(database: Database) -> None:
+async def test_every_request_fails_when_the_database_rejects_writes(database: Database) -> None:
     intake = _intake(database)
     await database.close()
     answers = await asyncio.gather(*(intake.accept([alert()]) for _ in range(3)), return_exceptions=True)

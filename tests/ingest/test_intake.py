@@ -106,7 +106,7 @@ async def bench(tmp_path: Path) -> AsyncIterator[Bench]:
         yield Bench(database)
 
 
-async def test_a_firing_alert_opens_an_incident_and_calls_for_a_response(bench: Bench) -> None:
+async def test_a_firing_alert_opens_an_incident_and_starts_a_response(bench: Bench) -> None:
     bench.worlds.live.at = NOON + MINUTE
     assert await bench.accept(alert(severity="critical")) == ["opened"]
     incident = await bench.only_incident()
@@ -119,7 +119,7 @@ async def test_a_firing_alert_opens_an_incident_and_calls_for_a_response(bench: 
     assert await bench.kinds() == ["incident.opened", "alert.grouped"]
 
 
-async def test_a_mere_re_sending_leaves_no_event(bench: Bench) -> None:
+async def test_a_repeated_alert_records_no_event(bench: Bench) -> None:
     await bench.accept(alert(summary="5.1 % fail for 3 min"))
     assert await bench.accept(alert(summary="7 % fail for 4 min")) == ["resent"]
     assert await bench.kinds() == ["incident.opened", "alert.grouped"]
@@ -129,14 +129,14 @@ async def test_a_mere_re_sending_leaves_no_event(bench: Bench) -> None:
     assert stored.alert.annotations["summary"] == "7 % fail for 4 min"
 
 
-async def test_a_changed_text_is_told(bench: Bench) -> None:
+async def test_a_change_of_an_alerts_text_is_recorded(bench: Bench) -> None:
     await bench.accept(alert(summary="some fail"))
     assert await bench.accept(alert(summary="all fail")) == ["resent"]
     assert await bench.kinds() == ["incident.opened", "alert.grouped", "alert.resent"]
     assert "text changed" in (await bench.events())[-1].payload["reason"]
 
 
-async def test_one_alert_through_two_doors_is_one_incident_with_two_sources(bench: Bench) -> None:
+async def test_one_alert_from_two_endpoints_is_one_incident_with_two_sources(bench: Bench) -> None:
     await bench.accept(alert())
     assert await bench.accept(alert(source="prometheus", ends_at=NOON + 4 * MINUTE)) == ["resent"]
     incident = await bench.only_incident()
@@ -153,7 +153,7 @@ async def test_many_posts_of_one_alert_at_once_make_one_incident(bench: Bench) -
     assert await bench.kinds() == ["incident.opened", "alert.grouped"]
 
 
-async def test_a_resolved_alert_is_over_by_every_door(bench: Bench) -> None:
+async def test_a_resolved_alert_is_resolved_for_every_source(bench: Bench) -> None:
     await bench.accept(alert(), alert(source="prometheus", ends_at=NOON + 4 * MINUTE))
     assert await bench.accept(alert(status="resolved", ends_at=NOON)) == ["resolved"]
     assert await bench.firing() == 0
@@ -162,13 +162,13 @@ async def test_a_resolved_alert_is_over_by_every_door(bench: Bench) -> None:
     assert (await bench.kinds()).count("alert.resolved") == 1
 
 
-async def test_prometheus_resolves_by_an_end_that_has_come(bench: Bench) -> None:
+async def test_a_prometheus_alert_resolves_when_its_end_time_has_passed(bench: Bench) -> None:
     await bench.accept(alert(source="prometheus", ends_at=NOON + MINUTE))
     bench.worlds.live.at = NOON + MINUTE
     assert await bench.accept(alert(source="prometheus", ends_at=NOON + MINUTE)) == ["resolved"]
 
 
-async def test_an_alert_not_sent_again_by_its_end_expires_once(bench: Bench) -> None:
+async def test_an_alert_that_is_not_repeated_before_its_end_time_expires_once(bench: Bench) -> None:
     await bench.accept(alert(source="prometheus", ends_at=NOON + 4 * MINUTE))
     await bench.intake.expire()
     assert await bench.firing() == 1
@@ -180,7 +180,7 @@ async def test_an_alert_not_sent_again_by_its_end_expires_once(bench: Bench) -> 
     assert (await bench.kinds()).count("alert.expired") == 1
 
 
-async def test_a_re_sending_puts_the_expiry_off(bench: Bench) -> None:
+async def test_repeating_an_alert_postpones_its_expiry(bench: Bench) -> None:
     await bench.accept(alert(source="prometheus", ends_at=NOON + 4 * MINUTE))
     await bench.accept(alert(source="prometheus", ends_at=NOON + 8 * MINUTE))
     bench.worlds.live.at = NOON + 5 * MINUTE
@@ -188,14 +188,14 @@ async def test_a_re_sending_puts_the_expiry_off(bench: Bench) -> None:
     assert await bench.firing() == 1
 
 
-async def test_an_alert_that_another_door_calls_open_ended_does_not_expire(bench: Bench) -> None:
+async def test_an_alert_does_not_expire_if_another_source_gives_no_end_time(bench: Bench) -> None:
     await bench.accept(alert(source="prometheus", ends_at=NOON + 4 * MINUTE), alert())
     bench.worlds.live.at = NOON + 60 * MINUTE
     await bench.intake.expire()
     assert await bench.firing() == 1
 
 
-async def test_a_resolution_of_something_never_seen_is_kept_without_an_incident(bench: Bench) -> None:
+async def test_the_resolution_of_an_unknown_alert_is_stored_without_an_incident(bench: Bench) -> None:
     assert await bench.accept(alert(status="resolved", ends_at=NOON)) == ["recorded"]
     assert await bench.incidents() == ()
     assert await bench.events() == ()
@@ -205,7 +205,7 @@ async def test_a_resolution_of_something_never_seen_is_kept_without_an_incident(
     assert await bench.accept(alert()) == ["opened"]
 
 
-async def test_an_alert_that_fires_again_goes_on_in_its_unfinished_incident(bench: Bench) -> None:
+async def test_an_alert_that_fires_again_stays_in_its_open_incident(bench: Bench) -> None:
     await bench.accept(alert())
     await bench.accept(alert(status="resolved", ends_at=NOON))
     assert await bench.accept(alert(starts_at=NOON + MINUTE)) == ["resent"]
@@ -231,7 +231,7 @@ async def test_an_alert_that_kept_firing_when_its_incident_ended_does_not_open_a
     assert len(await bench.incidents()) == 1
 
 
-async def test_an_incident_handed_to_a_person_takes_alerts_while_it_fires(bench: Bench) -> None:
+async def test_an_escalated_incident_accepts_alerts_while_it_is_firing(bench: Bench) -> None:
     await bench.accept(alert())
     await bench.end(await bench.only_incident(), "escalated")
     assert await bench.accept(alert("SlowQueries", "payments", starts_at=NOON + 6 * MINUTE)) == ["grouped"]
@@ -239,7 +239,7 @@ async def test_an_incident_handed_to_a_person_takes_alerts_while_it_fires(bench:
     assert await bench.accept(alert("Other", "payments", starts_at=NOON + 20 * MINUTE)) == ["opened"]
 
 
-async def test_an_alert_that_begins_anew_while_a_person_has_its_incident_goes_on_there(bench: Bench) -> None:
+async def test_an_alert_that_fires_again_stays_in_its_escalated_incident(bench: Bench) -> None:
     await bench.accept(alert())
     await bench.end(await bench.only_incident(), "escalated")
     assert await bench.accept(alert(starts_at=NOON + 7 * MINUTE)) == ["resent"]
@@ -312,7 +312,7 @@ async def test_an_unknown_practice_run_is_treated_as_live_and_says_so(bench: Ben
     assert "treated as a real alert" in (await bench.groupings(incident))[0]
 
 
-async def test_times_are_kept_on_the_clock_of_the_world(bench: Bench) -> None:
+async def test_times_come_from_the_clock_of_the_environment(bench: Bench) -> None:
     hour = timedelta(hours=1)
     bench.worlds.runs = {"run-1": SetClock(at=NOON + hour, kind="simulated", ahead=hour)}
     sent = alert(practice_run="run-1", source="prometheus", ends_at=NOON + 4 * MINUTE)
@@ -327,7 +327,7 @@ async def test_times_are_kept_on_the_clock_of_the_world(bench: Bench) -> None:
     assert await bench.firing() == 0
 
 
-async def test_without_a_topology_alerts_are_grouped_by_service_and_the_fault_is_told(bench: Bench) -> None:
+async def test_without_a_topology_alerts_are_grouped_by_service_and_the_error_is_reported(bench: Bench) -> None:
     bench.worlds.topology = BrokenTopology()
     await bench.accept(alert(), alert("Slow", "checkout"), alert("Slow", "payments"))
     one, other = await bench.incidents()
@@ -335,7 +335,7 @@ async def test_without_a_topology_alerts_are_grouped_by_service_and_the_fault_is
     assert "could not be read: Prometheus refused the connection" in (await bench.groupings(other))[0]
 
 
-async def test_that_no_topology_is_configured_is_no_fault_to_tell_with_each_alert(bench: Bench) -> None:
+async def test_an_unconfigured_topology_is_not_reported_with_each_alert(bench: Bench) -> None:
     bench.worlds.topology = NoTelemetry()
     await bench.accept(alert())
     assert await bench.groupings(await bench.only_incident()) == ("This alert opened the incident.",)
@@ -350,7 +350,7 @@ async def test_a_response_that_cannot_start_does_not_lose_the_alert(bench: Bench
     assert (await bench.only_incident()).status == "open"
 
 
-async def test_a_service_that_its_sender_calls_otherwise_is_known_by_our_name_in_the_live_world_alone(
+async def test_a_senders_name_for_a_service_is_translated_to_our_name(
     bench: Bench,
 ) -> None:
     bench.intake = Intake(bench.database, bench.worlds, bench._opened, {"ShopStack-Cart-1X2Y": ServiceName("cart")})

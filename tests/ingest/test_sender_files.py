@@ -52,7 +52,7 @@ _PAGES_OF_SENDERS = (
 
 
 @each_built_in
-def test_the_examples_of_a_built_in_sender_hold_and_no_other_sender_takes_them(sender: Sender) -> None:
+def test_the_examples_of_a_built_in_sender_pass_and_match_no_other_sender(sender: Sender) -> None:
     assert example_problems(sender, [other for other in built_in_senders() if other is not sender]) == []
     pages = (DOCS / "integrations" / name for name in (*_PAGES_OF_SENDERS, "other-tools.md"))
     assert any(sender.name in " ".join(page.read_text().split()) for page in pages)
@@ -103,7 +103,7 @@ def test_netdatas_nodes_and_sentrys_kinds_of_alerts_are_kept_apart() -> None:
     assert len({read(body).alerts[0].fingerprint for body in bodies}) == 4
 
 
-def test_a_netdata_alert_without_a_node_says_that_it_stands_for_all_nodes() -> None:
+def test_a_netdata_alert_without_a_node_says_that_it_covers_all_nodes() -> None:
     for severity in ("critical", "clear"):
         parsed = read(example("netdata") | {"message": "Memory in use = 99%", "severity": severity})
         assert "names no node" in parsed.notes[0]
@@ -137,7 +137,7 @@ def test_the_file_in_the_documentation_works(tmp_path: Path, encoding: str) -> N
     assert (certificate.name, certificate.expires_after_seconds) == ("The certificate of accounts expires soon", 86_400)
 
 
-def test_an_own_file_takes_precedence_over_a_built_in_one(tmp_path: Path) -> None:
+def test_a_custom_file_takes_precedence_over_a_built_in_one(tmp_path: Path) -> None:
     own = 'name = "Mine"\nrecognise = ["check_id"]\nexpires_after = "1h"\nalert.title = "lower(check_name)"'
     assert read(example("pingdom"), loaded(tmp_path, own)).alerts[0].name == "ticket shop"
 

@@ -36,7 +36,7 @@ def test_there_are_exactly_the_eight_services_of_the_design() -> None:
     assert len(load_services()) == 8
 
 
-def test_with_nothing_set_none_is_on_and_each_says_what_would_switch_it_on() -> None:
+def test_without_settings_every_service_is_off_and_lists_what_it_needs() -> None:
     states = configured(Settings(_env_file=None).model_dump())
     assert states
     assert not any(state.on for state in states)
@@ -44,7 +44,7 @@ def test_with_nothing_set_none_is_on_and_each_says_what_would_switch_it_on() -> 
     assert all(state.have for state in states)
 
 
-def test_asking_aws_alone_switches_on_the_models() -> None:
+def test_setting_ai_to_aws_is_enough_to_switch_on_the_models() -> None:
     assert on({"ai": "aws"}) == ["Claude", "Nova", "Titan embeddings", "Strands"]
 
 
@@ -52,12 +52,12 @@ def test_with_everything_set_all_eight_are_on() -> None:
     assert len(on(EVERYTHING)) == 8
 
 
-def test_a_service_of_one_setting_names_just_that_one() -> None:
+def test_a_service_that_needs_one_setting_lists_only_that_setting() -> None:
     (state,) = (state for state in configured({"ai": "aws"}) if state.name == "Q Business")
     assert state.missing == ("IC_Q_BUSINESS_APP_ID",)
 
 
-def test_an_agent_without_its_alias_is_no_memory() -> None:
+def test_an_agent_without_an_alias_does_not_enable_memory() -> None:
     assert "Agent memory" not in on({"ai": "aws", "diagnosis_agent_id": "AGENT12345"})
     assert "Agent memory" in on(
         {"ai": "aws", "diagnosis_agent_id": "AGENT12345", "diagnosis_agent_alias": "ALIAS12345"}
@@ -72,7 +72,7 @@ def test_an_agent_without_its_alias_is_no_memory() -> None:
         ({"diagnosis_agent_alias": "ALIAS12345"}, "IC_DIAGNOSIS_AGENT_ID"),
     ],
 )
-def test_who_began_to_switch_a_service_on_is_told_what_that_lacks(begun: dict[str, str], missing: str) -> None:
+def test_a_partly_configured_service_lists_its_missing_settings(begun: dict[str, str], missing: str) -> None:
     (memory,) = (state for state in configured({"ai": "aws", **begun}) if state.name == "Agent memory")
     assert memory.missing == (missing,)
 
@@ -99,7 +99,7 @@ def test_converse_is_allowed_by_invoke_model_on_the_profile_and_on_the_model_beh
     assert any("foundation-model/{model}" in arn for arn in call.resources)
 
 
-def test_titan_is_the_model_that_embedding_asks() -> None:
+def test_titan_is_the_model_used_for_embeddings() -> None:
     assert named("Titan embeddings").model == TITAN
 
 
@@ -129,7 +129,9 @@ def test_reading_the_services_imports_no_client_of_aws() -> None:
         ("[[services]]", "[[services", "services.toml"),
     ],
 )
-def test_a_wrong_file_is_refused_with_the_place(tmp_path: Path, instead_of: str, written: str, told: str) -> None:
+def test_the_error_for_an_invalid_file_gives_the_location(
+    tmp_path: Path, instead_of: str, written: str, told: str
+) -> None:
     path = tmp_path / "services.toml"
     path.write_text(SERVICES_FILE.read_text().replace(instead_of, written, 1))
     with pytest.raises(ServicesError) as refused:

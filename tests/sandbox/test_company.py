@@ -48,7 +48,7 @@ async def alerted(company: PracticeCompany) -> PracticeRun:
     return run
 
 
-async def test_a_run_goes_from_quiet_to_alert_to_mended_and_its_alerts_end(place: Office) -> None:
+async def test_a_run_starts_healthy_then_alerts_and_resolves_its_alerts_after_the_fix(place: Office) -> None:
     company = place.company()
     run = await company.start("database_cascade", 3)
     environment = await company.environment(run.id)
@@ -87,7 +87,7 @@ async def test_its_alerts_are_alertmanager_webhooks_that_name_the_run(place: Off
     await company.close()
 
 
-async def test_ports_show_the_past_and_never_the_future(place: Office) -> None:
+async def test_telemetry_shows_the_past_and_never_the_future(place: Office) -> None:
     company = place.company()
     run = await alerted(company)
     environment = await company.environment(run.id)
@@ -125,7 +125,7 @@ async def test_an_action_is_received_once_however_often_it_is_delivered_even_aft
     await restarted.close()
 
 
-async def test_an_impossible_action_is_refused_and_witnessed_as_not_applied(place: Office) -> None:
+async def test_an_impossible_action_is_refused_and_recorded_as_not_applied(place: Office) -> None:
     company = place.company()
     run = await alerted(company)
     executor = (await company.environment(run.id)).executor
@@ -163,7 +163,7 @@ async def test_a_restarted_process_rebuilds_the_same_world_at_the_same_moment(pl
     await restarted.close()
 
 
-async def test_after_a_restart_the_same_alerts_are_told_again(place: Office) -> None:
+async def test_after_a_restart_the_same_alerts_are_sent_again(place: Office) -> None:
     company = place.company()
     run = await alerted(company)
     await company.close()
@@ -178,7 +178,7 @@ async def test_after_a_restart_the_same_alerts_are_told_again(place: Office) -> 
     await restarted.close()
 
 
-async def test_alerts_that_the_door_refuses_are_sent_again(place: Office) -> None:
+async def test_alerts_that_the_endpoint_refuses_are_sent_again(place: Office) -> None:
     place.refuse = 2
     company = place.company()
     await alerted(company)
@@ -186,7 +186,7 @@ async def test_alerts_that_the_door_refuses_are_sent_again(place: Office) -> Non
     await company.close()
 
 
-async def test_a_paced_world_moves_with_the_wall_and_stamps_its_alerts_by_it(place: Office) -> None:
+async def test_a_paced_run_follows_the_wall_clock_and_uses_it_for_its_alerts(place: Office) -> None:
     company = place.company()
     run = await company.start("database_cascade", 3, pace=60.0)
     environment = await company.environment(run.id)
@@ -205,7 +205,7 @@ async def test_a_paced_world_moves_with_the_wall_and_stamps_its_alerts_by_it(pla
     await company.close()
 
 
-async def test_outside_alerting_keeps_the_world_silent(place: Office) -> None:
+async def test_the_simulation_sends_no_alerts_when_alerting_is_external(place: Office) -> None:
     company = place.company()
     run = await company.start("database_cascade", 3, pace=60.0, external_alerting=True)
     environment = await company.environment(run.id)
@@ -215,7 +215,7 @@ async def test_outside_alerting_keeps_the_world_silent(place: Office) -> None:
     await company.close()
 
 
-async def test_paced_runs_are_taken_up_after_a_restart(place: Office) -> None:
+async def test_paced_runs_resume_after_a_restart(place: Office) -> None:
     company = place.company()
     run = await company.start("memory_leak", 1, pace=30.0, external_alerting=True)
     await company.close()
@@ -239,16 +239,14 @@ async def test_paced_runs_are_taken_up_after_a_restart(place: Office) -> None:
         ("memory_leak", 1, float("nan"), "pace"),
     ],
 )
-async def test_an_impossible_start_says_what_is_possible(
+async def test_an_invalid_start_lists_the_valid_choices(
     place: Office, scenario: str, seed: int, pace: float | None, says: str
 ) -> None:
     with pytest.raises(ValueError, match=says):
         await place.company().start(scenario, seed, pace=pace)
 
 
-async def test_alerts_that_no_try_could_deliver_are_sent_with_the_next_scrape(
-    place: Office, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_undelivered_alerts_are_sent_with_the_next_scrape(place: Office, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("incident_commander.sandbox.simulation_server._POST_PAUSE_SECONDS", 0)
     place.refuse = 6
     company = place.company()
@@ -289,7 +287,7 @@ def reachable(root: object) -> Iterator[object]:
                     waiting.append(getattr(item, slot))
 
 
-async def test_whoever_waits_for_a_world_that_ends_is_told_so(place: Office) -> None:
+async def test_a_waiting_caller_is_notified_when_the_run_ends(place: Office) -> None:
     company = place.company()
     run = await company.start("database_cascade", 3)
     clock = (await company.environment(run.id)).clock
@@ -310,7 +308,7 @@ async def test_whoever_waits_for_a_world_that_ends_is_told_so(place: Office) -> 
     await company.close()
 
 
-async def test_no_port_leads_to_what_the_seed_decided(place: Office) -> None:
+async def test_agents_cannot_see_which_fault_a_practice_run_injected(place: Office) -> None:
     company = place.company()
     run = await alerted(company)
     secret = (World, Episode, Force, Scenario, Variant, TrueCause, PracticeRun, PracticeCompany)
@@ -341,7 +339,7 @@ async def test_computing_never_holds_up_the_event_loop_for_long(place: Office) -
     await company.close()
 
 
-async def test_only_the_last_read_of_the_ended_runs_stay_in_memory(
+async def test_only_the_most_recently_read_finished_runs_stay_in_memory(
     place: Office, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("incident_commander.sandbox.company.ENDED_IN_MEMORY", 1)

@@ -46,7 +46,7 @@ def harmed(course: Course) -> float:
     return float(course.harmed_share(end - 120, end).mean())
 
 
-def test_blocking_hostile_sources_leaves_customers_what_more_instances_do_not() -> None:
+def test_blocking_hostile_sources_ends_the_impact_but_scaling_out_does_not() -> None:
     episode, course = decided("ddos_attack", "costly_requests")
     assert episode.service is not None
     assert now(course, "gateway", "new_source_ratio") > 1.5 * 0.07
@@ -63,7 +63,7 @@ def test_a_campaign_brings_customers_whose_sources_are_known() -> None:
     assert harmed(acted(course, "scale_out", str(episode.service))) < 0.01
 
 
-def test_on_a_full_volume_writes_fail_until_it_is_freed_and_its_filling_ended() -> None:
+def test_writes_to_a_full_volume_fail_until_it_is_freed_and_stops_filling() -> None:
     episode, course = decided("storage_failure", "abandoned_backup", "core-db")
     freed = acted(course, "free_storage", "core-db")
     finish(course.run(course.world.seconds + LATER_SECONDS))
@@ -85,7 +85,7 @@ def test_a_larger_volume_keeps_its_data_and_fills_more_slowly() -> None:
     assert now(grown, full, "disk_utilization") == pytest.approx(before / 2, abs=5)
 
 
-def test_a_breach_that_fails_no_request_costs_what_it_exposes_until_the_credentials_are_revoked() -> None:
+def test_a_breach_without_failed_requests_has_a_cost_until_the_credentials_are_revoked() -> None:
     episode, course = decided("security_breach", "exfiltration")
     assert episode.service is not None
     restarted = acted(course, "restart", episode.service)
@@ -109,7 +109,7 @@ def test_more_instances_give_thieves_more_to_steal() -> None:
 
 
 @pytest.mark.parametrize("scenario", ["ddos_attack", "storage_failure", "security_breach"])
-def test_what_is_logged_names_no_kind_of_fault(scenario: str) -> None:
+def test_logs_and_changes_do_not_reveal_the_kind_of_fault(scenario: str) -> None:
     words = {name.replace("_", " ") for name in get_args(FaultKind)} | set(get_args(FaultKind))
     for seed in range(4):
         course = finish(up_to_decision(COMPANY, draw(COMPANY, scenario_named(scenario), seed)))[0]

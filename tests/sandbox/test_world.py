@@ -39,7 +39,7 @@ def same(one: World, other: World) -> bool:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_same_seed_gives_the_same_world_in_whatever_steps_it_is_moved(name: str) -> None:
+def test_the_same_seed_gives_the_same_world_regardless_of_step_size(name: str) -> None:
     at_once, by_steps = build_world(name, 7), build_world(name, 7)
     at_once.advance(5400)
     for seconds in (3.0, 61.0, 61.0, 1000.5, 4000.0, 5399.9, 5400.0):
@@ -111,7 +111,7 @@ def test_a_service_exports_only_what_applies_to_it() -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_hour_before_anyone_looks_is_quiet(name: str) -> None:
+def test_the_hour_before_a_run_starts_is_quiet(name: str) -> None:
     for seed in range(3):
         world = build_world(name, seed)
         world.advance(3300)

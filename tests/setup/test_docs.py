@@ -101,7 +101,7 @@ def test_every_file_that_a_document_links_to_is_there() -> None:
         assert (document.parent / target).exists(), f"{document.name} links to {target}"
 
 
-def test_the_doors_show_the_alertmanager_configuration_and_the_events_that_are_read() -> None:
+def test_the_alert_docs_show_the_alertmanager_configuration_and_the_supported_events() -> None:
     text = (REPOSITORY / "docs" / "integrations/aws-alerts.md").read_text()
     assert f"```yaml\n{alertmanager_configuration()}```" in text
     (pattern,) = re.findall(r"```json\n(\{\s*\"detail-type\".*?)```", text, flags=re.DOTALL)

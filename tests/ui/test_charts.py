@@ -54,7 +54,7 @@ def test_moments_outside_of_the_time_drawn_are_left_out() -> None:
 
 
 @pytest.mark.parametrize("values", [(), (0.0,), (0.0, 0.0, 0.0), (None, None), (3.0, 3.0), (5e-324,)])
-def test_a_chart_with_next_to_nothing_in_it_is_drawn_all_the_same(values: tuple[float | None, ...]) -> None:
+def test_a_chart_with_almost_no_data_is_still_drawn(values: tuple[float | None, ...]) -> None:
     view = drawn(values)
     assert all("nan" not in curve.path and "inf" not in curve.path for curve in view.curves)
     assert len(view.value_ticks) >= 2
@@ -70,7 +70,7 @@ def test_every_point_lies_within_the_drawing(values: list[float | None]) -> None
 
 
 @given(st.floats(-1e12, 1e12), st.floats(1e-9, 1e12))
-def test_value_ticks_are_few_and_hold_the_range(low: float, span: float) -> None:
+def test_value_ticks_are_few_and_cover_the_range(low: float, span: float) -> None:
     ticks = value_ticks(low, low + span)
     assert 2 <= len(ticks) <= 7
     slack = 1e-6 * max(span, abs(low), 1e-300)
@@ -79,14 +79,14 @@ def test_value_ticks_are_few_and_hold_the_range(low: float, span: float) -> None
 
 
 @given(st.floats(1, 1e7))
-def test_time_ticks_begin_at_nothing_and_stay_within_the_time(seconds: float) -> None:
+def test_time_ticks_start_at_zero_and_stay_within_the_range(seconds: float) -> None:
     ticks = time_ticks(seconds)
     assert ticks[0] == 0
     assert ticks[-1] <= seconds * (1 + 1e-6)
     assert len(ticks) <= 8
 
 
-def test_next_to_nothing_is_not_drawn_as_much() -> None:
+def test_a_tiny_value_is_not_scaled_up_to_fill_the_chart() -> None:
     series = [Series(name="a", tone="ours", values=(0.0, 0.001))]
     view = draw("c", "", "", series, interval_seconds=60, unit="USD", least_top=1.0)
     assert view.value_ticks[-1].text == "$1"

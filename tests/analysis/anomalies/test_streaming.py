@@ -64,7 +64,7 @@ def streamed(timestamps: Numbers, values: Numbers) -> FloatArray:
 
 @given(any_series())
 @settings(max_examples=10, deadline=None)
-def test_the_vectorised_way_equals_the_streaming_one(series: tuple[FloatArray, FloatArray]) -> None:
+def test_vectorised_and_streaming_scores_are_equal(series: tuple[FloatArray, FloatArray]) -> None:
     np.testing.assert_allclose(score_series(*series), streamed(*series), rtol=0, atol=1e-9)
 
 
@@ -85,7 +85,7 @@ ANY_FLOATS = st.floats(allow_nan=True, allow_infinity=True, width=64)
 
 @given(arrays.arrays(np.float64, (2, 150), elements=ANY_FLOATS))
 @settings(max_examples=15, deadline=None)
-def test_whatever_comes_gets_a_score_between_0_and_1(rows: FloatArray) -> None:
+def test_any_input_gets_a_score_between_0_and_1(rows: FloatArray) -> None:
     scores = score_series(rows[0], rows[1])
     assert np.all((scores >= 0.0) & (scores <= 1.0))
     np.testing.assert_allclose(scores, streamed(rows[0], rows[1]), rtol=0, atol=1e-9)
@@ -110,7 +110,7 @@ def test_a_row_is_as_far_from_normal_as_the_newest_sample_of_an_incident() -> No
     assert THRESHOLD * score / (1.0 - score) == pytest.approx(incident.distance[0, -1])
 
 
-def test_old_rows_are_forgotten_in_the_same_way_by_both_ways(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_vectorised_and_streaming_scoring_forget_old_rows_alike(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(streaming.detector, "_REFERENCE_ROWS", 100)
     values = SHAPES["random walk"](np.random.default_rng(6), 600)
     detector = StreamingDetector()
@@ -122,7 +122,7 @@ def test_old_rows_are_forgotten_in_the_same_way_by_both_ways(monkeypatch: pytest
     assert sizes[599] < 1.3 * sizes[199]
 
 
-def test_a_series_of_no_or_few_rows_scores_nothing() -> None:
+def test_an_empty_or_short_series_scores_zero() -> None:
     for n_rows in (0, 1, 50):
         assert score_series(np.arange(n_rows, dtype=np.float64), np.ones(n_rows)).tolist() == [0.0] * n_rows
 
@@ -227,7 +227,7 @@ def test_an_anomaly_scores_again_only_when_it_becomes_clearly_worse(later: float
     assert (1500 + np.flatnonzero(scores[1500:])).tolist() == alarms
 
 
-def test_a_gap_scores_nothing_and_teaches_nothing() -> None:
+def test_a_gap_scores_zero_and_does_not_affect_other_scores() -> None:
     timestamps, values = STEP_SECONDS * np.arange(1_000), SHAPES["noise"](np.random.default_rng(9), 1_000)
     values[900] += 12.0
     gapped = np.insert(values, 500, [np.nan, np.inf, np.nan])

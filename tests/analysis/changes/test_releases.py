@@ -72,7 +72,7 @@ def test_without_steps_new_instances_are_those_that_appear_after_the_deployment(
     assert (first.change, first.evidence[0].rule) == ("cart-v2", "worse_new_instances")
 
 
-def test_instances_that_metrics_name_differently_are_not_taken_for_silent() -> None:
+def test_instances_with_other_names_in_metrics_are_not_treated_as_silent() -> None:
     seen = shop(RELEASES)
     hosts = tuple(
         replace(each, instance=f"10.0.0.{each.instance[-1]}") for each in seen.instances if "-old-" in each.instance

@@ -79,7 +79,7 @@ def test_an_exporter_that_cannot_log_in_is_no_outage():
     assert "the exporter of mysql cannot log in" in diagnosis.headline
 
 
-def test_a_cause_stands_until_new_evidence_points_elsewhere():
+def test_a_cause_is_kept_until_new_evidence_points_elsewhere():
     read_only = found(replace(FAILING, logs=logged("web", "mysql: server is running with the --read-only option")))
     assert _still_stands(read_only, Diagnosis(verdict="inconclusive"))
     assert not _still_stands(read_only, found(replace(FAILING, logs=logged("web", "Too many open files"))))
@@ -138,7 +138,7 @@ def test_an_exporter_that_quotes_its_rejected_user_is_no_credential_fault():
     assert "the exporter of mysql cannot log in" in diagnosis.headline
 
 
-def test_a_database_that_only_its_exporter_misses_is_no_outage():
+def test_a_database_that_only_its_exporter_cannot_reach_is_not_down():
     metrics = (moved("web", "error_rate", "", 0.001, 0.001), moved("mysql", "mysql_up", "", 1, 0))
     diagnosis = found(replace(FAILING, metrics=metrics, topology=DISCOVERED.updated({"is_partial": False})), "mysql")
     assert (diagnosis.cause, diagnosis.place, diagnosis.first_failing) == (None, None, None)
@@ -175,7 +175,7 @@ def test_a_caller_that_counts_the_errors_of_a_full_store_is_not_out_of_memory():
     assert cause.probability > 0.9
 
 
-def test_a_store_that_no_possible_caller_misses_is_not_down():
+def test_a_store_is_not_down_if_no_possible_caller_is_affected():
     services = (*DISCOVERED.services, Service(name="redis", kind="cache"))
     seen = replace(
         FAILING,

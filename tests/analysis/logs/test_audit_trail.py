@@ -39,7 +39,7 @@ def said(message: str, index: float = 350, **attributes: str) -> LogRecord:
     ],
     ids=["pairs", "with a port", "CloudTrail", "Kubernetes", "attributes"],
 )
-def test_a_call_is_read_from_whatever_writes_it(record: LogRecord, source: str, denied: bool) -> None:
+def test_a_call_is_read_from_each_log_format(record: LogRecord, source: str, denied: bool) -> None:
     (line,) = audit_lines((record,))
     assert ORDERS in bare_names(line.identity)
     assert (line.source, line.denied, line.outside) == (source, denied, True)
@@ -48,12 +48,12 @@ def test_a_call_is_read_from_whatever_writes_it(record: LogRecord, source: str, 
 @pytest.mark.parametrize(
     "source", ["10.20.4.17", "172.20.0.3", "100.72.1.1", "fd00::12", "cloudformation.amazonaws.com"]
 )
-def test_a_private_address_and_a_name_are_inside(source: str) -> None:
+def test_private_addresses_and_service_names_are_internal(source: str) -> None:
     lines = audit_lines((said(f"identity=svc-orders source={source} call=SELECT at 10.0.0.1"),))
     assert [line.outside for line in lines] == [False]
 
 
-def test_an_address_that_the_identity_comes_from_anyway_is_not_strange() -> None:
+def test_an_identitys_usual_address_is_not_suspicious() -> None:
     call = "identity=svc-orders source=203.0.113.{} call=SELECT allowed"
     usual, again, moved = said(call.format(7), 20), said(call.format(9), 350), said(call.replace("113.{}", "99.1"), 350)
     assert strange_calls(observe((), logs=(usual, again))) == ()

@@ -82,7 +82,7 @@ def leading(ranking: Ranking) -> tuple[str, str]:
     return ranking.hypotheses[0].service, ranking.hypotheses[0].fault
 
 
-def test_the_victims_are_louder_than_the_cause_and_the_cause_is_found() -> None:
+def test_the_cause_is_found_even_if_affected_services_have_stronger_symptoms() -> None:
     ranking = rank_causes(observe(cascade()))
     assert leading(ranking) == ("orders-db", "connection_pool_exhaustion")
     assert ranking.hypotheses[0].probability > 0.85
@@ -91,7 +91,7 @@ def test_the_victims_are_louder_than_the_cause_and_the_cause_is_found() -> None:
     assert any("98%" in evidence.what for evidence in ranking.hypotheses[0].evidence)
 
 
-def test_probabilities_with_that_of_nothing_sum_to_one() -> None:
+def test_probabilities_sum_to_one_including_that_of_no_cause() -> None:
     ranking = rank_causes(observe(cascade()))
     assert sum(h.probability for h in ranking.hypotheses) + ranking.nothing == pytest.approx(1.0)
 
@@ -114,7 +114,7 @@ def test_load_that_a_caller_passes_down_is_the_callers_overload() -> None:
     assert leading(ranking) == ("orders", "overload")
 
 
-def test_a_machine_that_is_busier_though_asked_no_more_has_failed() -> None:
+def test_a_machine_that_is_busier_without_more_requests_has_failed() -> None:
     ranking = rank_causes(
         observe(
             [
@@ -130,7 +130,7 @@ def test_a_machine_that_is_busier_though_asked_no_more_has_failed() -> None:
     assert leading(ranking) == ("orders-db", "node_failure")
 
 
-def test_a_failing_leaf_that_shows_no_resource_is_trouble_from_outside() -> None:
+def test_a_failing_leaf_without_an_exhausted_resource_has_an_external_cause() -> None:
     ranking = rank_causes(
         observe(
             [
@@ -146,7 +146,7 @@ def test_a_failing_leaf_that_shows_no_resource_is_trouble_from_outside() -> None
     assert leading(ranking) == ("bank", "dependency_failure")
 
 
-def test_a_blip_that_passed_names_no_cause() -> None:
+def test_a_brief_spike_that_has_ended_has_no_cause() -> None:
     metrics = []
     for quiet in cascade():
         values = quiet.values.copy()
@@ -156,7 +156,7 @@ def test_a_blip_that_passed_names_no_cause() -> None:
     assert ranking.nothing > 0.5
 
 
-def test_a_full_resource_that_harms_nobody_is_no_incident() -> None:
+def test_a_full_resource_without_impact_is_not_an_incident() -> None:
     memory = series("orders", "memory_utilization", "percent", step(55, 97, 350, N, 1))
     calm = Impact(
         failed_share=0, requests_per_second=100, usd_per_minute=None,
@@ -165,7 +165,7 @@ def test_a_full_resource_that_harms_nobody_is_no_incident() -> None:
     assert rank_causes(observe([memory, *(s for s in cascade() if s.service == "search")]), calm).nothing > 0.5
 
 
-def test_a_change_is_convicted_when_service_time_and_content_fit() -> None:
+def test_a_change_is_blamed_when_its_service_time_and_content_match() -> None:
     guilty = deploy("orders-db", 296, "Take sessions from the shared pool", "+ pool.acquire()")
     ranking = rank_causes(observe(cascade(), (guilty,)))
     assert ranking.hypotheses[0].change == guilty.reference
@@ -181,19 +181,19 @@ def test_a_change_is_convicted_when_service_time_and_content_fit() -> None:
     ],
     ids=["another service", "after the onset", "long before", "harmless content"],
 )
-def test_a_change_is_not_convicted_when_one_of_them_does_not_fit(innocent: Change) -> None:
+def test_a_change_is_not_blamed_if_its_service_time_or_content_does_not_match(innocent: Change) -> None:
     ranking = rank_causes(observe(cascade(), (innocent,)))
     assert leading(ranking)[0] == "orders-db"
     assert ranking.hypotheses[0].change is None
 
 
-def test_a_reviewed_change_of_the_cause_is_told_with_its_reason() -> None:
+def test_a_change_made_after_the_problem_began_is_ruled_out_with_the_reason() -> None:
     ranking = rank_causes(observe(cascade(), (deploy("orders-db", 335, "Pool the sessions"),)))
     assert any(e.signal == "changes" and "after the problem began" in e.what for e in ranking.hypotheses[0].against)
     assert (leading(ranking)[0], ranking.hypotheses[0].change) == ("orders-db", None)
 
 
-def test_without_anything_to_see_nothing_is_named() -> None:
+def test_without_telemetry_no_cause_is_named() -> None:
     ranking = rank_causes(observe([]))
     assert ranking.hypotheses == ()
     assert ranking.nothing == pytest.approx(1.0)
@@ -213,7 +213,7 @@ def test_the_order_of_the_series_does_not_matter() -> None:
     assert forward.hypotheses == backward.hypotheses
 
 
-def test_a_store_whose_connections_a_leaking_caller_holds_keeps_nobody_waiting() -> None:
+def test_a_caller_that_leaks_connections_is_blamed_instead_of_its_database() -> None:
     leaking = [
         series("orders", "connection_pool_utilization", "percent", step(23, 100, 300, N, 1)),
         series("orders", "latency_p99_ms", "ms", step(140, 5000, 330, N, 2)),

@@ -44,27 +44,27 @@ def probability(ranking: Ranking, service: str) -> float:
     return sum(h.probability for h in ranking.hypotheses if h.service == service)
 
 
-def test_metrics_and_calls_alone_show_where_the_trouble_begins() -> None:
+def test_metrics_and_calls_alone_show_where_the_problem_begins() -> None:
     ranking = rank_causes(observe(held_connections()), alerting={EDGE: at(345)})
     assert leading(ranking) == ("orders", "connection_pool_exhaustion")
     assert weight(ranking, "orders", "origin_of_excess") > 0.5
     assert weight(ranking, "orders-db", "not_the_origin") < -0.5
 
 
-def test_the_clue_makes_the_cause_likelier_and_what_is_well_less_likely() -> None:
+def test_the_alert_makes_the_cause_more_likely_and_a_healthy_service_less_likely() -> None:
     with_clue = rank_causes(observe(held_connections()), alerting={EDGE: at(345)})
     without = rank_causes(observe(held_connections()))
     assert probability(with_clue, "orders") > probability(without, "orders")
     assert probability(with_clue, "orders-db") < probability(without, "orders-db")
 
 
-def test_an_overloaded_service_is_not_acquitted_because_its_load_is_felt_below() -> None:
+def test_an_overloaded_service_is_not_ruled_out_because_its_load_reaches_dependencies() -> None:
     ranking = rank_causes(observe(heavier_requests()), alerting={EDGE: at(345)})
     assert leading(ranking) == ("edge", "overload")
     assert weight(ranking, "edge", "not_the_origin") >= 0
 
 
-def test_without_an_alert_nothing_is_said_of_it() -> None:
+def test_without_an_alert_there_is_no_evidence_about_the_origin() -> None:
     ranking = rank_causes(observe(held_connections()))
     assert weight(ranking, "orders", "origin_of_excess") == 0
 

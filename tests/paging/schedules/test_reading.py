@@ -106,7 +106,7 @@ async def test_a_schedule_that_no_escalation_policy_uses_is_read(tmp_path: Path,
 
 
 @pytest.mark.parametrize("elsewhere", [False, True])
-async def test_a_redirect_takes_the_login_only_to_the_same_server(tmp_path: Path, elsewhere: bool) -> None:
+async def test_a_redirect_passes_credentials_only_to_the_same_server(tmp_path: Path, elsewhere: bool) -> None:
     with json_server() as first, json_server() as second:
         target = second if elsewhere else first
         moved = Reply(status=301, headers={"Location": f"{target.url}/shifts/"})

@@ -51,7 +51,7 @@ def test_a_later_layer_is_used_in_its_hours_until_it_ends(
     assert (on_call.people_of("shop", utc(at)), on_call.next_change("shop", utc(at))) == (people, utc(until))
 
 
-def test_people_can_share_a_turn_and_one_who_is_alone_is_never_relieved(tmp_path: Path) -> None:
+def test_people_can_share_a_shift_and_a_single_person_is_always_on_call(tmp_path: Path) -> None:
     on_call = on_call_of(tmp_path, WEEKLY.replace('["ana", "ben"]', '[["ben", "ana"]]'))
     now = utc("2026-05-01")
     assert (on_call.people_of("shop", now), on_call.next_change("shop", now)) == (("ana", "ben"), None)
@@ -123,7 +123,7 @@ def counted(layers: list[Layer], moment: datetime) -> tuple[str, ...]:
 
 @settings(derandomize=True, max_examples=100, deadline=None)
 @given(st.lists(LAYERS, min_size=1, max_size=3), MOMENTS)
-def test_the_answer_is_that_of_counting_days_and_holds_until_the_next_change(layers: list[Layer], at: datetime) -> None:
+def test_the_person_on_call_matches_a_count_of_days_until_the_next_change(layers: list[Layer], at: datetime) -> None:
     on_call = OnCall({"shop": Schedule(layers=tuple(layers))}, PEOPLE, Path())
     people, change = on_call.people_of("shop", at), on_call.next_change("shop", at)
     assert people == counted(layers, at)

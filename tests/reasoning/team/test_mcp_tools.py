@@ -264,7 +264,7 @@ def test_doctor_says_what_a_model_can_call_and_what_is_wrong(tmp_path: Path, ser
         ("command = 'a'\nenv = { A = '${NOT_SET_HERE}' }", ["a"], r"mcp\.toml:3: .* NOT_SET_HERE is not set"),
     ],
 )
-def test_a_wrong_file_stops_the_start(tmp_path: Path, entry: str, tools: list[str], mistake: str) -> None:
+def test_an_invalid_file_prevents_startup(tmp_path: Path, entry: str, tools: list[str], mistake: str) -> None:
     with pytest.raises(BadSettings, match=mistake):
         CHECKS["team knowledge"](settings_with(tmp_path, entry, *tools))
 

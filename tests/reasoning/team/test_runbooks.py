@@ -162,13 +162,13 @@ def test_a_prefix_covers_only_what_is_below_it(rest: str) -> None:
         ("app", "the page has no text without JavaScript"),
     ],
 )
-async def test_what_cannot_be_read_is_a_problem(wiki: Wiki, path: str, reason: str) -> None:
+async def test_an_unreadable_runbook_is_reported_as_a_problem(wiki: Wiki, path: str, reason: str) -> None:
     found = await known(wiki.team(), alert(runbook_url=f"{wiki.url}/ops/{path}"))
     assert (found.runbooks, len(wiki.requests)) == ((), 1)
     assert reason in found.problems[0]
 
 
-async def test_a_slow_wiki_is_given_up(wiki: Wiki, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_reading_a_slow_wiki_times_out(wiki: Wiki, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(links, "READ_SECONDS", 0.1)
     found = await known(wiki.team(), alert(runbook_url=f"{wiki.url}/ops/slow"))
     assert not found.runbooks
@@ -176,7 +176,7 @@ async def test_a_slow_wiki_is_given_up(wiki: Wiki, monkeypatch: pytest.MonkeyPat
 
 
 @given(st.lists(st.sampled_from(["<![x", "<h1>", "</main>", "<main>", "<pre>", "<a id=a>", "&#0;", "<", "a", "\n"])))
-def test_broken_pages_give_lines_with_text(parts: list[str]) -> None:
+def test_malformed_pages_give_no_empty_lines(parts: list[str]) -> None:
     for kind in ("text/html", "text/markdown"):
         assert all(page_lines("".join(parts).encode(), kind, "no-such-charset", "a")[0])
 
@@ -191,7 +191,7 @@ def test_broken_pages_give_lines_with_text(parts: list[str]) -> None:
         {"runbook_urls": ["https://wiki.invalid/"], "runbook_headers": {"https://wiki.invalid/": "Bearer hidden"}},
     ],
 )
-def test_wrong_settings_are_refused_without_their_secret(wrong: dict[str, object]) -> None:
+def test_invalid_settings_are_refused_without_revealing_their_secret(wrong: dict[str, object]) -> None:
     with pytest.raises(BadSettings, match="IC_RUNBOOK_") as raised:
         TeamKnowledge.of(Settings(**wrong))
     assert "hidden" not in str(raised.value)

@@ -172,7 +172,7 @@ def test_a_broken_object_is_skipped_and_its_list_is_not_complete(tmp_path):
 
 
 @pytest.mark.parametrize("write", [as_json, as_yaml])
-def test_a_file_that_is_cut_off_anywhere_says_so_and_proves_no_absence(tmp_path, write):
+def test_a_truncated_file_is_reported_and_does_not_prove_that_objects_are_absent(tmp_path, write):
     text = write(as_list(broken_shop().items))
     counts = []
     for end in range(40, len(text) - 40, len(text) // 23):
@@ -184,7 +184,7 @@ def test_a_file_that_is_cut_off_anywhere_says_so_and_proves_no_absence(tmp_path,
     assert counts[-1] >= 3
 
 
-def test_a_compressed_file_that_is_cut_off_gives_what_it_has(tmp_path, monkeypatch):
+def test_a_truncated_compressed_file_is_read_as_far_as_possible(tmp_path, monkeypatch):
     monkeypatch.setattr(files, "_BLOCK_BYTES", 512)
     packed = gzip.compress(as_json(as_list(broken_shop().items)).encode())
 

@@ -114,7 +114,7 @@ async def test_every_series_of_a_suspect_that_changes_is_read_as_a_rate_a_mean_o
     assert found.gaps == ()
 
 
-async def test_a_restart_of_a_counter_is_no_spike(server) -> None:
+async def test_a_counter_reset_is_not_a_spike(server) -> None:
     past, url = server
     [sent] = [s for s in (await details(url, past.window, "cart")).discovered if s.metric == "sent_bytes_total"]
     assert 100 <= sent.values.min() <= sent.values.max() <= 500
@@ -153,7 +153,7 @@ async def test_the_process_of_an_exporter_is_not_taken_for_the_database(server) 
     assert names == {"pg_locks", "pg_table_rows"}
 
 
-async def test_of_too_many_series_the_largest_metrics_are_left_out_and_named(server, monkeypatch) -> None:
+async def test_with_too_many_series_the_largest_metrics_are_left_out_and_reported(server, monkeypatch) -> None:
     past, url = server
     monkeypatch.setattr(discovery, "MOST_SERIES", 5)
     found = await details(url, past.window, "ledger")
@@ -201,7 +201,7 @@ async def test_types_and_help_come_from_the_metadata_also_if_the_server_cannot_l
 
 
 @pytest.mark.parametrize("error", [SourceUnavailable(Gap(signal="metrics", reason="down", remedy="-")), KeyError()])
-async def test_details_that_fail_are_a_gap_of_their_own_and_lose_no_metrics(server, error: Exception) -> None:
+async def test_a_failed_read_of_details_is_a_separate_gap_and_loses_no_metrics(server, error: Exception) -> None:
     class Failing:
         async def details(self, suspects: Sequence[Suspect], window: Window) -> Details:
             raise error

@@ -130,17 +130,17 @@ async def test_instances_of_a_service_are_one_service_and_every_spelling_of_a_st
     assert found.steady("mail", "error_ratio") == (0.0, "ratio")
 
 
-async def test_a_counter_that_begins_anew_is_no_change_of_the_rate(server: tuple[Past, str]) -> None:
+async def test_a_counter_reset_does_not_change_the_rate(server: tuple[Past, str]) -> None:
     series = (await seen(server, "resets")).series["cart", "request_rate"]
     assert np.all(series.values > 0)
     assert float(np.median(series.values)) == pytest.approx(10.0)
 
 
-async def test_of_two_exporters_of_a_service_the_better_known_one_counts(server: tuple[Past, str]) -> None:
+async def test_the_better_known_exporter_is_used_when_a_service_has_two(server: tuple[Past, str]) -> None:
     assert (await seen(server, "both")).steady("cart", "request_rate") == (3.0, "per_second")
 
 
-async def test_a_sample_that_is_no_number_is_absent(server: tuple[Past, str]) -> None:
+async def test_a_sample_that_is_not_a_number_is_left_out(server: tuple[Past, str]) -> None:
     past, _ = server
     found = await seen(server, "nan")
     assert ("cart", "error_ratio") not in found.series
@@ -149,7 +149,7 @@ async def test_a_sample_that_is_no_number_is_absent(server: tuple[Past, str]) ->
     assert set(series.values) == {5.0}
 
 
-async def test_a_hole_in_the_samples_stays_one(server: tuple[Past, str]) -> None:
+async def test_a_gap_in_the_samples_is_not_filled(server: tuple[Past, str]) -> None:
     past, _ = server
     series = (await seen(server, "holes")).series["orders-queue", "queue_depth"]
     # Prometheus itself takes a sample for good for five minutes.
@@ -163,7 +163,7 @@ async def test_a_metric_under_our_own_name_comes_before_any_exporter(server: tup
     assert (await seen(server, "recorded")).steady("orders-queue", "queue_depth") == (3.0, "count")
 
 
-async def test_what_names_no_service_is_left_out(server: tuple[Past, str]) -> None:
+async def test_a_series_without_a_service_is_left_out(server: tuple[Past, str]) -> None:
     assert (await seen(server, "nameless")).of == set()
 
 
@@ -190,7 +190,7 @@ async def test_web_frameworks_and_proxies_are_read_by_their_own_names(server: tu
     assert found.steady("haproxy", "latency_mean_ms") == (30.0, "ms")
 
 
-async def test_an_exporter_tells_of_its_database_and_not_of_itself(server: tuple[Past, str]) -> None:
+async def test_an_exporter_reports_on_its_database_and_not_on_itself(server: tuple[Past, str]) -> None:
     found = await seen(server, "exporters")
     assert found.steady("postgres", "instances") == (0.0, "count")
     assert ("postgres", "cpu_cores") not in found.series
@@ -203,7 +203,7 @@ async def test_one_start_is_a_release_and_more_are_restarts(server: tuple[Past, 
     assert float(found.series["crashing", "restarts"].values.min()) >= 3.0
 
 
-async def test_a_machine_is_told_apart_by_name_and_metric(server: tuple[Past, str]) -> None:
+async def test_a_machine_has_its_own_name_and_its_own_metrics(server: tuple[Past, str]) -> None:
     assert (await seen(server, "machines")).steady("10.1.1.1", "node_cpu_utilization") == (25.0, "percent")
 
 
@@ -213,7 +213,7 @@ async def test_a_pool_is_a_share_of_its_size(server: tuple[Past, str]) -> None:
     assert found.steady("accounts", "connections_in_use") == (18.0, "count")
 
 
-async def test_every_series_says_who_answered(server: tuple[Past, str]) -> None:
+async def test_every_series_names_its_source(server: tuple[Past, str]) -> None:
     _, url = server
     sources = {series.source for series in (await seen(server, "otel")).series.values()}
     assert sources == {f"Prometheus {url.removeprefix('http://')}"}
@@ -240,7 +240,7 @@ async def test_the_same_window_read_twice_has_the_same_samples(server: tuple[Pas
     ]
 
 
-async def test_who_calls_whom_is_read_from_a_service_graph_without_calls_that_ended(server: tuple[Past, str]) -> None:
+async def test_the_topology_is_read_from_a_service_graph_without_calls_that_ended(server: tuple[Past, str]) -> None:
     _, url = server
     source = PrometheusSource(PrometheusAt(url, match='world="calls"'))
     topology = await source.topology()
@@ -273,7 +273,7 @@ sum = 'rate(temperature{$match}[5x])'
 """
 
 
-async def test_queries_of_ones_own_are_read_and_a_wrong_one_is_a_gap_that_names_it(
+async def test_custom_queries_are_read_and_an_invalid_one_is_reported_as_a_gap(
     server: tuple[Past, str], tmp_path: Path
 ) -> None:
     past, url = server
@@ -296,7 +296,7 @@ async def test_a_window_that_is_over_before_any_sample_has_no_series(server: tup
     assert await read(url, long_ago, "client") == ()
 
 
-async def test_doctor_is_told_how_much_can_be_read(server: tuple[Past, str]) -> None:
+async def test_doctor_reports_how_much_can_be_read(server: tuple[Past, str]) -> None:
     _, url = server
     source = PrometheusSource(PrometheusAt(url))
     assert source.seen().detail == "not asked yet"

@@ -54,7 +54,7 @@ def denied_by(rule):
         ("no-policy", replace(CONNECTED, executor=None), "No cluster or AWS account", "/ops/setup#actions"),
     ],
 )
-def test_a_refused_fix_is_named_with_what_refused_it(fixed, rule, live, reason, href):
+def test_a_denied_fix_is_shown_with_the_reason_for_the_denial(fixed, rule, live, reason, href):
     found = obstacle(escalated(fixed, "authorisation.decided", live=live, authorisation_decided=denied_by(rule)))
     assert (found.reason[: len(reason)], found.href) == (reason, href)
     assert found.reason.endswith("Restart accounts.")

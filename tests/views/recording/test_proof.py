@@ -19,7 +19,7 @@ def failing(proof: ProofView) -> list[str]:
     return [step.name for step in proof.steps if step.state == "fail"]
 
 
-def test_a_recording_as_it_was_made_passes_every_check() -> None:
+def test_an_unchanged_recording_passes_every_check() -> None:
     proof = prove(RECORDING)
     assert failing(proof) == []
     assert proof.holds
@@ -30,7 +30,7 @@ def test_a_recording_as_it_was_made_passes_every_check() -> None:
     assert proof.text == f"All {len(proof.steps)} checks pass"
 
 
-def test_it_says_what_it_does_not_prove() -> None:
+def test_the_proof_states_its_limits() -> None:
     limits = " ".join(prove(RECORDING).limits)
     assert "do not show that the diagnosis is right" in limits
     assert "could also have made the keys" in limits
@@ -57,14 +57,14 @@ def test_every_tampering_is_tried() -> None:
     assert TAMPERINGS == ("ballot", "plan", "event")
 
 
-def test_a_forged_ballot_is_told_with_the_reason_of_the_count() -> None:
+def test_a_forged_ballot_fails_the_recount_with_the_reason() -> None:
     (recount,) = (step for step in prove(RECORDING, "ballot").steps if step.name == "Votes recounted")
     assert recount.state == "fail"
     assert "'detection'" in recount.detail
     assert "bad_signature" in recount.detail
 
 
-def test_keys_that_are_not_the_voters_make_no_valid_signature() -> None:
+def test_signatures_are_invalid_with_keys_that_are_not_the_voters() -> None:
     foreign = RECORDING.model_copy(update={"public_keys": dict(keyring(seed=2).public_keys)})
     names = failing(prove(foreign))
     assert "Signature of detection" in names
@@ -80,14 +80,14 @@ def test_a_certificate_for_a_plan_that_was_never_proposed_fails() -> None:
     assert "is not among the proposed plans" in certificate.detail
 
 
-def test_an_event_left_out_is_told() -> None:
+def test_a_missing_event_is_reported() -> None:
     holed = RECORDING.model_copy(update={"events": (*RECORDING.events[:5], *RECORDING.events[6:])}).sealed()
     step = next(step for step in prove(holed).steps if step.name == "The ledger is complete")
     held = len(RECORDING.events)
     assert (step.state, step.detail) == ("open", f"{held - 1} of the {held} events in the ledger at that time")
 
 
-def test_an_event_that_names_another_before_it_is_found() -> None:
+def test_an_event_with_a_wrong_previous_hash_is_detected() -> None:
     event = RECORDING.events[5].model_copy(update={"previous_hash": Digest("1" * 64)})
     relinked = _with_event(5, event)
     assert "Every event links to the previous one" in failing(prove(relinked))
@@ -104,7 +104,7 @@ def test_where_there_was_no_quorum_there_is_no_certificate_to_verify_or_forge() 
         prove(NO_QUORUM, "ballot")
 
 
-def test_a_run_without_an_alert_has_its_file_to_verify() -> None:
+def test_a_run_without_an_alert_still_has_its_file_verified() -> None:
     proof = prove(quiet_recording(alarm=False))
     assert [step.group for step in proof.steps] == ["file"]
     assert proof.holds
