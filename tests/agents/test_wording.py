@@ -34,7 +34,9 @@ def test_a_plan_is_explained_by_what_it_does_and_its_cause() -> None:
 
 @pytest.mark.parametrize("shop", [OVERLOADED, CALM], ids=["overloaded", "calm"])
 def test_every_vote_begins_with_a_sentence_that_fits_on_a_card(shop: Shop) -> None:
-    for vote in votes(shop.case(), PLANS):
+    ballots = votes(shop.case(), PLANS)
+    assert len(ballots) == 5
+    for vote in ballots:
         assert vote.judgement is not None
         reason = vote.judgement.reason
         assert reason[0].isupper(), reason
@@ -60,7 +62,7 @@ def test_two_lines_of_one_log_template_count_as_the_same_observation() -> None:
     assert reconsider("detection", PLANS, readings, [other])[1] == ()
 
 
-def test_every_kind_of_fault_has_words() -> None:
+def test_every_kind_of_fault_has_a_description_and_a_next_step() -> None:
     assert all(cause_phrase(fault, "search").endswith(" search") for fault in get_args(FaultKind))
     assert all("SERVICE" in fault_text(fault).next_step for fault in get_args(FaultKind))
 

@@ -23,7 +23,9 @@ def test_a_case_holds_a_day_of_every_metric_and_reads_without_surprises(tmp_path
 def test_the_same_seed_writes_the_same_case(tmp_path: Path) -> None:
     for name in ("one", "other"):
         write_large_case(tmp_path / name, 4, 3)
-    for path in sorted((tmp_path / "one").rglob("*.*")):
+    files = sorted((tmp_path / "one").rglob("*.*"))
+    assert files
+    for path in files:
         assert path.read_bytes() == (tmp_path / "other" / path.relative_to(tmp_path / "one")).read_bytes()
 
 
@@ -34,7 +36,7 @@ def test_a_run_measures_the_command_in_a_process_of_its_own() -> None:
     assert run.rows == 8 * len(METRICS) * MINUTES
 
 
-def test_the_two_sizes_with_limits_are_held_to_them() -> None:
+def test_limits_apply_to_the_two_sizes_that_have_them() -> None:
     run = DiagnoseRun(
         services=1000, rows=1, megabytes=1, seconds=31, process_seconds=32, cpu_seconds=40, peak_rss_mb=500, right=True
     )

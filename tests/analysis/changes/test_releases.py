@@ -72,16 +72,15 @@ def test_without_steps_new_instances_are_those_that_appear_after_the_deployment(
     assert (first.change, first.evidence[0].rule) == ("cart-v2", "worse_new_instances")
 
 
-def test_instances_that_metrics_name_differently_are_not_taken_for_silent() -> None:
+def test_instances_with_other_names_in_metrics_are_not_treated_as_silent() -> None:
     seen = shop(RELEASES)
     hosts = tuple(
         replace(each, instance=f"10.0.0.{each.instance[-1]}") for each in seen.instances if "-old-" in each.instance
     )
-    assert all(
-        each.rule != "worse_new_instances"
-        for h in diagnosed(replace(seen, instances=hosts)).hypotheses
-        for each in h.evidence
-    )
+    assert hosts
+    rules = {each.rule for h in diagnosed(replace(seen, instances=hosts)).hypotheses for each in h.evidence}
+    assert rules
+    assert "worse_new_instances" not in rules
 
 
 def test_a_new_version_label_is_a_release_even_if_nobody_reported_it() -> None:

@@ -79,7 +79,7 @@ def test_an_exporter_that_cannot_log_in_is_no_outage():
     assert "the exporter of mysql cannot log in" in diagnosis.headline
 
 
-def test_a_cause_stands_until_new_evidence_points_elsewhere():
+def test_a_cause_is_kept_until_new_evidence_points_elsewhere():
     read_only = found(replace(FAILING, logs=logged("web", "mysql: server is running with the --read-only option")))
     assert _still_stands(read_only, Diagnosis(verdict="inconclusive"))
     assert not _still_stands(read_only, found(replace(FAILING, logs=logged("web", "Too many open files"))))
@@ -112,7 +112,8 @@ def test_a_queue_without_consumers_points_to_its_worker():
         discovered=(moved("broker", "rabbitmq_consumers", "count", 4, 0),),
         topology=Topology(services=services, is_partial=True),
     )
-    assert found(seen, "broker").headline.startswith("mailer is down or disconnected, and no longer consumes its queue")
+    cause = found(seen, "broker").cause
+    assert (cause.service, cause.fault) == ("mailer", "service_down")
 
 
 def test_a_machine_whose_exporters_all_answer_slowly_has_a_slow_link():
@@ -121,7 +122,9 @@ def test_a_machine_whose_exporters_all_answer_slowly_has_a_slow_link():
         for port in (9100, 9104)
     )
     seen = replace(FAILING, discovered=(*scrapes, moved("mysql", "node_filefd_allocated", "count", 90, 90)))
-    assert "slow network link" in found(seen).headline
+    diagnosis = found(seen)
+    assert diagnosis.cause.service == "mysql"
+    assert "slow network link" in diagnosis.headline
 
 
 def test_an_exporter_that_quotes_its_rejected_user_is_no_credential_fault():
@@ -135,7 +138,7 @@ def test_an_exporter_that_quotes_its_rejected_user_is_no_credential_fault():
     assert "the exporter of mysql cannot log in" in diagnosis.headline
 
 
-def test_a_database_that_only_its_exporter_misses_is_no_outage():
+def test_a_database_that_only_its_exporter_cannot_reach_is_not_down():
     metrics = (moved("web", "error_rate", "", 0.001, 0.001), moved("mysql", "mysql_up", "", 1, 0))
     diagnosis = found(replace(FAILING, metrics=metrics, topology=DISCOVERED.updated({"is_partial": False})), "mysql")
     assert (diagnosis.cause, diagnosis.place, diagnosis.first_failing) == (None, None, None)
@@ -172,7 +175,7 @@ def test_a_caller_that_counts_the_errors_of_a_full_store_is_not_out_of_memory():
     assert cause.probability > 0.9
 
 
-def test_a_store_that_no_possible_caller_misses_is_not_down():
+def test_a_store_is_not_down_if_no_possible_caller_is_affected():
     services = (*DISCOVERED.services, Service(name="redis", kind="cache"))
     seen = replace(
         FAILING,
@@ -180,12 +183,16 @@ def test_a_store_that_no_possible_caller_misses_is_not_down():
         discovered=(moved("redis", "up", "count", 1, 0),),
         topology=DISCOVERED.updated({"services": services}),
     )
-    assert found(seen, "redis").headline.startswith("users do not seem to be affected")
+    diagnosis = found(seen, "redis")
+    assert (diagnosis.cause, diagnosis.place) == (None, None)
+    assert "not seem to be affected" in diagnosis.headline
 
 
 def test_a_proxy_whose_probe_still_succeeds_is_not_down():
     metrics = (moved("proxy", "instances", "count", 1, 0), moved("proxy", "probe_success_ratio", "ratio", 1, 1))
-    assert found(replace(FAILING, metrics=metrics)).headline.startswith("users do not seem to be affected")
+    diagnosis = found(replace(FAILING, metrics=metrics))
+    assert (diagnosis.cause, diagnosis.place) == (None, None)
+    assert "not seem to be affected" in diagnosis.headline
 
 
 def test_the_host_name_of_the_system_itself_is_not_an_unmonitored_dependency():

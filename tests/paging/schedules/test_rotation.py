@@ -51,7 +51,7 @@ def test_a_later_layer_is_used_in_its_hours_until_it_ends(
     assert (on_call.people_of("shop", utc(at)), on_call.next_change("shop", utc(at))) == (people, utc(until))
 
 
-def test_people_can_share_a_turn_and_one_who_is_alone_is_never_relieved(tmp_path: Path) -> None:
+def test_people_can_share_a_shift_and_a_single_person_is_always_on_call(tmp_path: Path) -> None:
     on_call = on_call_of(tmp_path, WEEKLY.replace('["ana", "ben"]', '[["ben", "ana"]]'))
     now = utc("2026-05-01")
     assert (on_call.people_of("shop", now), on_call.next_change("shop", now)) == (("ana", "ben"), None)
@@ -123,7 +123,7 @@ def counted(layers: list[Layer], moment: datetime) -> tuple[str, ...]:
 
 @settings(derandomize=True, max_examples=100, deadline=None)
 @given(st.lists(LAYERS, min_size=1, max_size=3), MOMENTS)
-def test_the_answer_is_that_of_counting_days_and_holds_until_the_next_change(layers: list[Layer], at: datetime) -> None:
+def test_the_person_on_call_matches_a_count_of_days_until_the_next_change(layers: list[Layer], at: datetime) -> None:
     on_call = OnCall({"shop": Schedule(layers=tuple(layers))}, PEOPLE, Path())
     people, change = on_call.people_of("shop", at), on_call.next_change("shop", at)
     assert people == counted(layers, at)
@@ -140,7 +140,9 @@ def test_day_and_night_layers_leave_no_gap_in_a_year(zone: str, change: str) -> 
         for who, hours in (("a", f"{change}-14:00"), ("b", f"14:00-{change}"))
     )
     on_call = OnCall({"shop": Schedule(layers=layers, time_zone=zone)}, PEOPLE, Path())
-    assert all(turn.people for turn in on_call.turns("shop", utc("2026-01-01"), utc("2027-01-01")))
+    turns = list(on_call.turns("shop", utc("2026-01-01"), utc("2027-01-01")))
+    assert len(turns) >= 2 * 365
+    assert all(turn.people for turn in turns)
 
 
 def daily(*layers: dict[str, object]) -> OnCall:
