@@ -79,14 +79,12 @@ def _measure(folder: Path, url: str, began: datetime, workers: int, incidents: i
             return [cpu_seconds([Path(f"/proc/{pid}") for pid in group.members()]) for group in groups]
 
         site.post("/api/alerts/alertmanager", {"alerts": [alert(number, began) for number in range(incidents)]})
-        # The first investigation of each slot also discovers the metrics, so it is not measured.
+        # The rates leave out the first eighth, which discovers the metrics, and the last, which leaves slots empty.
         (first, start), cpu_before, machine_before = finished(incidents // 8), used(), _machine_ticks()
-        last, end = finished(incidents if victim is None else incidents * 5 // 8)
+        last, end = finished(incidents * (7 if victim is None else 4) // 8)
         cpu = [after - before for before, after in zip(cpu_before, used(), strict=True)]
         idle, ticks = (after - before for before, after in zip(machine_before, _machine_ticks(), strict=True))
-        if victim is not None:
-            groups[victim].kill()
-        (total, over), done, name = finished(incidents), max(1, last - first), counted(workers, "worker")
+        done, name = max(1, last - first), counted(workers, "worker")
         rate, busy = 60 * (last - first) / (end - start), 100 * (1 - idle / max(1, ticks))
         figures = [
             figure(f"{name}: investigations", "value", [rate], "a minute", None, f"{done} in {end - start:.0f} s"),
@@ -95,8 +93,13 @@ def _measure(folder: Path, url: str, began: datetime, workers: int, incidents: i
             figure(f"{name}: machine busy", "value", [busy], "%", None, f"of {os.cpu_count()} cores, all programs"),
         ]
         if victim is not None:
-            rate, killed = 60 * (total - last) / (over - end), "a follower" if victim else "the leader"
-            figures.append(figure(f"after kill -9 of {killed}", "value", [rate], "a minute"))
+            groups[victim].kill()
+            (most, then), (total, over) = finished(incidents * 7 // 8), finished(incidents)
+            rate, killed = 60 * (most - last) / (then - end), "a follower" if victim else "the leader"
+            detail = f"{most - last} in {then - end:.0f} s; the last one after {over - end:.0f} s"
+            figures.append(figure(f"after kill -9 of {killed}", "value", [rate], "a minute", None, detail))
+        else:
+            total, _ = finished(incidents)
         return [
             *figures,
             figure(f"{name}: lost", "value", [incidents - total], "", 0, f"of {incidents} investigations"),

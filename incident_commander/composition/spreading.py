@@ -12,6 +12,7 @@ from ..response.readings import Purpose, SharedReading
 from ..response.spreading.follower import NO_WORK, PART, Follower
 from ..response.spreading.reader import read_incident
 from ..response.spreading.terms import Terms
+from ..response.stage_context import load_record
 from ..response.workflows.engine import is_needed_by_leader
 from ..store.url import sqlite_file
 from .commander import Commander
@@ -23,8 +24,14 @@ _ROLE_SECONDS = 0.1
 
 async def dispatch(commander: Commander) -> None:
     """Hand work to the followers until cancelled. Only the leader calls this."""
+
+    async def read(incident_id: IncidentId, now: datetime, purpose: Purpose) -> SharedReading:
+        record = await load_record(commander.database, incident_id)
+        case = await commander.stages.case_at(record, commander.sources.environment, now)
+        return SharedReading(now, case.observations, case.impact)
+
     if _is_possible(commander):
-        await commander.dispatcher.run(await asyncio.to_thread(Terms.of, commander.settings), commander.sources)
+        await commander.dispatcher.run(await asyncio.to_thread(Terms.of, commander.settings), commander.sources, read)
 
 
 async def follow(commander: Commander) -> None:

@@ -25,6 +25,8 @@ class SourceState:
     detail: str
     is_file: bool = False
     """Whether the source is only a file, in which case `ok` does not indicate a working connection."""
+    finding: str = ""
+    """The result of the source's last use. Unlike `detail`, it does not include the time."""
 
 
 class Source(Protocol):
@@ -79,7 +81,7 @@ class LastSeen:
     def note(self, state: State, detail: str) -> SourceState:
         """Store and return the current state."""
         at = datetime.now(UTC)
-        self.state = replace(self.state, state=state, detail=f"{detail} (at {at:%H:%M:%S} UTC)")
+        self.state = replace(self.state, state=state, detail=f"{detail} (at {at:%H:%M:%S} UTC)", finding=detail)
         return self.state
 
     def note_gaps(self, signal: Signal, gaps: Sequence[Gap], if_missing: State = "degraded") -> None:

@@ -1,6 +1,7 @@
 """The leader's choice of a worker, the terms that a follower must meet, and the reuse of its answers."""
 
 import asyncio
+from dataclasses import replace
 from types import SimpleNamespace
 
 from pydantic import SecretStr
@@ -9,7 +10,9 @@ from incident_commander.domain.settings import Settings
 from incident_commander.response.readings import SharedReading, examine
 from incident_commander.response.spreading.terms import Terms, objection
 from incident_commander.response.workflows.queue import InvestigationQueue, Rank
-from incident_commander.telemetry.source import SourceState
+from incident_commander.telemetry.source import LastSeen
+
+from .test_queue import WARNING, desk
 
 
 def terms(**settings):
@@ -35,6 +38,17 @@ async def test_the_leader_uses_its_own_slot_first_and_hands_out_only_free_slots_
     assert began == [("a", ""), ("b", "follower"), ("c", "follower")]
 
 
+async def test_work_that_was_taken_back_from_a_follower_occupies_a_slot_of_the_leader():
+    async with desk(1) as at:
+        at.queue.offered = {"follower": 1}
+        await at.add(a=WARNING, b=WARNING, c=WARNING)
+        at.queue.offered, at.queue.turn_of("b").taken_back = {}, True
+        await at.finish("a")
+        assert at.begun == ["a", "b"]
+        await at.finish("b")
+        assert at.begun == ["a", "b", "c"]
+
+
 def test_a_follower_may_have_its_own_token_but_not_another_source_or_version():
     leader = terms(loki_url="http://a", loki_token=SecretStr("one"))
     assert objection(terms(loki_url="http://a", loki_token=SecretStr("two")), (), leader) == ""
@@ -43,12 +57,20 @@ def test_a_follower_may_have_its_own_token_but_not_another_source_or_version():
 
 
 def test_a_partly_readable_source_is_accepted_only_if_the_leader_misses_the_same_part():
-    def missing(file, at):
-        return [SourceState("log files", "degraded", f"{file} is missing (at {at} UTC)")]
+    def missing(file):
+        return LastSeen("log files").note("degraded", f"{file} is missing")
 
-    leader = terms().with_sources(missing("a.log", "10:00:00"))
-    assert objection(terms(), missing("a.log", "10:00:07"), leader) == ""
-    assert "b.log is missing" in objection(terms(), missing("b.log", "10:00:07"), leader)
+    leader = terms().with_sources([replace(missing("a.log"), detail="This was checked at another time.")])
+    assert objection(terms(), [missing("a.log")], leader) == ""
+    assert "b.log is missing" in objection(terms(), [missing("b.log")], leader)
+
+
+def test_a_follower_takes_no_work_while_a_source_is_down_or_is_not_connected():
+    source = LastSeen("Prometheus")
+    leader = terms().with_sources([source.note("ok", "it answers")])
+    assert objection(terms(), [source.state], leader) == ""
+    assert "cannot read Prometheus: it refused" in objection(terms(), [source.note("down", "it refused")], leader)
+    assert "only one of this worker and the leader: Prometheus" in objection(terms(), [], leader)
 
 
 async def test_the_answer_of_a_follower_is_reused_until_a_person_adds_a_hint():

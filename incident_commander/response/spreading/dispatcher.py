@@ -15,7 +15,7 @@ from ...domain.base import IncidentId
 from ...store import Database
 from ...store.upkeep.outage import brief
 from ...telemetry.source import SourceGroup
-from ..readings import Purpose, SharedReading
+from ..readings import Purpose, Read, SharedReading, no_reading
 from ..workflows.engine import client_of, connections_to
 from ..workflows.queue import InvestigationQueue
 from .offers import OFFER, READ, SCHEMA, VERSION, Offer, store_terms
@@ -40,14 +40,15 @@ class Dispatcher:
     def __init__(self, database: Database, url: str, queue: InvestigationQueue) -> None:
         self._database, self._url, self._queue = database, url, queue
         self._client: DBOSClient | None = None
+        self._read_here: Read = no_reading
         self._heard: dict[str, tuple[int, float]] = {}
         self._awaited: set[str] = set()
 
-    async def run(self, own: Terms, sources: SourceGroup) -> None:
-        """Tell the queue which slots the followers offer, until cancelled."""
+    async def run(self, own: Terms, sources: SourceGroup, read_here: Read) -> None:
+        """Tell the queue which slots the followers offer, until cancelled. `read_here` replaces a failed follower."""
         connections = connections_to(self._url)
         self._client = client = client_of(self._url, SCHEMA, connections)
-        self._heard, tidy_at = {}, 0.0
+        self._read_here, self._heard, tidy_at = read_here, {}, 0.0
         try:
             while not await asyncio.to_thread(_has_follower, connections):  # noqa: ASYNC110 - there is no event
                 await asyncio.sleep(_LOOK_SECONDS)
@@ -63,12 +64,15 @@ class Dispatcher:
             connections.dispose()
 
     async def read(self, incident_id: IncidentId, now: datetime, purpose: Purpose) -> SharedReading | None:
-        """Return the reading of the follower whose slot the incident holds, or None if the leader must read."""
+        """Return the reading of an incident that holds a follower's slot, or None if the caller must read."""
         turn = self._queue.turn_of(incident_id)
         if turn is None or not turn.worker or self._client is None:
             return None
         if purpose not in turn.readings:
-            turn.readings[purpose] = await self._hand_out(self._client, turn.worker, incident_id, now, purpose)
+            delivered = await self._hand_out(self._client, turn.worker, incident_id, now, purpose)
+            turn.taken_back |= delivered is None
+            # Read once for all stages. Reading again in each stage would hold up the leader's own queries.
+            turn.readings[purpose] = delivered or await self._read_here(incident_id, now, purpose)
         reading = turn.readings[purpose]
         return reading if reading and now - reading.at < FRESH else None
 

@@ -46,10 +46,8 @@ class Terms(Value):
 
     def with_sources(self, states: Sequence[SourceState]) -> "Terms":
         """Return these terms with the current states of the sources."""
-        missing = {
-            each.name: _digest(each.detail.rpartition(" (at ")[0]) for each in states if each.state == "degraded"
-        }
-        return self.updated({"sources": {each.name: missing.get(each.name, "") for each in states}})
+        sources = {each.name: _digest(each.finding) if each.state == "degraded" else "" for each in states}
+        return self.updated({"sources": sources})
 
 
 def objection(own: Terms, states: Sequence[SourceState], leader: Terms) -> str:

@@ -58,13 +58,15 @@ class Turn:
 
     Attributes:
         worker: The follower whose slot it is, or an empty string for the leader.
-        readings: What that follower has delivered, or None for a reading that it failed to deliver.
+        taken_back: Whether that follower has failed to deliver. The turn then also occupies a slot of the leader.
+        readings: What that follower has delivered, or what the leader has read in its place.
     """
 
     rank: Rank
     began: float
     task: asyncio.Task[None]
     worker: str
+    taken_back: bool = False
     readings: dict[Purpose, SharedReading | None] = field(default_factory=dict)
 
 
@@ -148,7 +150,7 @@ class InvestigationQueue:
     def _free_worker(self, rank: Rank) -> str | None:
         """Return the leader if it has a free slot, or else the follower with the most free slots, or else None."""
         turns = self._turns.values()
-        if sum(turn.rank <= rank and not turn.worker for turn in turns) < self._at_once:
+        if sum(turn.rank <= rank and (turn.taken_back or not turn.worker) for turn in turns) < self._at_once:
             return ""
         free = {name: slots - sum(turn.worker == name for turn in turns) for name, slots in self.offered.items()}
         return max((name for name in free if free[name] > 0), key=free.__getitem__, default=None)
