@@ -112,9 +112,9 @@ def command_line(commands: Iterable[str] = COMMANDS, *, summaries_only: bool = F
         else:
             found = getattr(import_module(module, __name__), name)
         if isinstance(found, typer.Typer):
-            app.add_typer(found, name=command, help=summary)
+            app.add_typer(found, name=command, help=summary, short_help=summary)
         else:
-            app.command(command, help=found.__doc__ or summary)(found)
+            app.command(command, help=found.__doc__ or summary, short_help=summary)(found)
     return app
 
 

@@ -148,6 +148,9 @@ def _when_ready(server: "subprocess.Popen[bytes]", host: str, port: int, setting
             typer.echo(f"Alerts are accepted at {address}. The web pages are still being built.")
             told = True
         time.sleep(0.2)
+    if status == HTTPStatus.INTERNAL_SERVER_ERROR:
+        typer.echo(f"Alerts are accepted at {address}, but the web pages could not be built. See the error above.")
+        return
     bound, address = address, (settings.backend_url or settings.public_url).rstrip("/") or address
     typer.echo(
         f"\nIncident Commander serves at {bound}\n"

@@ -11,14 +11,14 @@ from ..operating.optional_parts import keep_running
 from ..response.readings import Purpose, SharedReading
 from ..response.spreading.follower import NO_WORK, PART, Follower
 from ..response.spreading.reader import read_incident
-from ..response.spreading.terms import Terms
+from ..response.spreading.terms import Terms, reads_all
 from ..response.stage_context import load_record
 from ..response.workflows.engine import is_needed_by_leader
 from ..store.url import sqlite_file
 from .commander import Commander
 
 CHECK_SOURCES_SECONDS = 30.0
-"""How often a follower that takes no work tests its sources again."""
+"""How often a worker that takes no work tests its sources again."""
 _ROLE_SECONDS = 0.1
 
 
@@ -30,8 +30,14 @@ async def dispatch(commander: Commander) -> None:
         case = await commander.stages.case_at(record, commander.sources.environment, now)
         return SharedReading(now, case.observations, case.impact)
 
+    async def check_again() -> None:
+        if commander.lifecycle.queue.followers_only:
+            await commander.sources.check()
+
     if _is_possible(commander):
-        await commander.dispatcher.run(await asyncio.to_thread(Terms.of, commander.settings), commander.sources, read)
+        terms = await asyncio.to_thread(Terms.of, commander.settings)
+        async with in_background(every(CHECK_SOURCES_SECONDS, check_again)):
+            await commander.dispatcher.run(terms, commander.sources, read)
 
 
 async def follow(commander: Commander) -> None:
@@ -58,7 +64,7 @@ async def follow(commander: Commander) -> None:
         await keep_running(PART, part, f"{NO_WORK} Its queue cannot be used ({{}}).".format, problems)
 
     async def check_again() -> None:
-        if any(each.state in ("degraded", "down") for each in sources.seen()):
+        if not reads_all(sources.seen()):
             await sources.check()
 
     async def until(*, leads: bool) -> None:

@@ -149,8 +149,8 @@ class Settings(BaseSettings):
     concurrent_investigations: int = Field(
         default=4,
         ge=1,
-        description="How many incidents each worker investigates at the same time. An investigation never waits for "
-        "those of a lower priority, so the total can be higher.",
+        description="How many incidents each worker investigates at the same time. A more urgent incident does not "
+        "wait for less urgent ones, and may exceed this limit.",
     )
     risk_scan_minutes: float = Field(
         default=15,

@@ -9,6 +9,7 @@ from ..domain.findings import Diagnosis, Evidence, Hypothesis, Remediation, Revi
 from ..domain.telemetry import Change
 from ..domain.texts.diagnosis_texts import changed_text, place_text
 from ..domain.texts.fault_texts import hypothesis_phrase
+from ..domain.texts.wording import counted
 from ..telemetry.case_folder import CaseAlert
 from .case_report import DiagnosedCase, commits_by_reference
 from .terminal import WIDTH, defect_lines, gap_lines, printable, section, shortlist, side_note_lines, wrapped
@@ -76,8 +77,9 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
     cluster += f"{sum(len(each.resources) for each in observed.accounts):,} AWS resources, " * bool(observed.accounts)
     yield ""
     yield from wrapped(
-        f"Looked at {len(observed.metrics):,} metrics ({points:,} samples), {len(observed.logs):,} log lines, "
-        f"{cluster}{len(observed.traces):,} spans and {len(observed.changes):,} changes in {diagnosed.seconds:.2f} s.",
+        f"Looked at {counted(len(observed.metrics), 'metric')} ({counted(points, 'sample')}), "
+        f"{counted(len(observed.logs), 'log line')}, {cluster}{counted(len(observed.traces), 'span')} "
+        f"and {counted(len(observed.changes), 'change')} in {diagnosed.seconds:.2f} s.",
         "",
     )
 

@@ -93,13 +93,26 @@ def test_nothing_is_lost_or_doubled_when_a_follower_freezes_and_then_the_leader_
     wait_until(lambda: readings(site) == 0, PATIENCE, "the new leader to delete the old readings")
 
 
-def test_a_follower_without_the_log_files_offers_no_slot_and_says_why(site, tmp_path):
+def start_with_and_without_logs(site, tmp_path, order):
     for name in ("with", "without"):
         (tmp_path / name).mkdir()
         (tmp_path / name / "topology.toml").write_text('[services.shop]\nlogs = ["shop.log"]\n')
     (tmp_path / "with" / "shop.log").write_text(f"{utc_now().isoformat()} INFO started\n")
-    for name in ("with", "without"):
-        site.start(variables={"IC_TOPOLOGY_FILE": str(tmp_path / name / "topology.toml")})
+    return [site.start(variables={"IC_TOPOLOGY_FILE": str(tmp_path / name / "topology.toml")}) for name in order]
+
+
+def test_a_leader_without_the_log_files_leaves_the_diagnosis_to_a_follower(site, tmp_path):
+    leader, _ = start_with_and_without_logs(site, tmp_path, ("without", "with"))
+    wait_until(lambda: beat(site) > 5, PATIENCE, "an offer that the leader has seen")
+    site.post("/api/alerts/alertmanager", {"alerts": [alert(0, utc_now())]})
+    wait_until(lambda: count(site, _FINISHED) == 1, PATIENCE, "the investigation")
+    assert outcomes(site, leader, "delivered") == 1
+    diagnoses = "SELECT count(*) FROM ledger_events WHERE kind = 'diagnosis.made' AND payload NOT LIKE '%shop.log%'"
+    assert count(site, diagnoses) == 1
+
+
+def test_a_follower_without_the_log_files_offers_no_slot_and_says_why(site, tmp_path):
+    start_with_and_without_logs(site, tmp_path, ("with", "without"))
 
     def explanation():
         rows = site.get("/health").json()["dependencies"]

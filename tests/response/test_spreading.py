@@ -84,3 +84,15 @@ async def test_the_answer_of_a_follower_is_reused_until_a_person_adds_a_hint():
 
     asked, reading, analysts = [], SharedReading(None, None, None), SimpleNamespace(examine=run)
     assert [await examine(analysts, len, each, reading) for each in (case(), case(), case("database"))] == [1, 1, 2]
+
+
+async def test_a_leader_that_cannot_read_a_source_uses_only_followers_and_still_puts_urgent_incidents_first():
+    async with desk(1) as at:
+        at.queue.offered, at.queue.followers_only = {"follower": 1}, True
+        await at.add(a=WARNING, b=WARNING)
+        assert at.begun == ["a"]
+        await at.add(urgent=Rank(0, False))
+        assert [(name, at.queue.turn_of(name).worker) for name in at.begun] == [
+            ("a", "follower"),
+            ("urgent", "follower"),
+        ]

@@ -19,7 +19,7 @@ from ..readings import Purpose, Read, SharedReading, no_reading
 from ..workflows.engine import client_of, connections_to
 from ..workflows.queue import InvestigationQueue
 from .offers import OFFER, READ, SCHEMA, VERSION, Offer, store_terms
-from .terms import Terms
+from .terms import Terms, reads_all
 
 SILENT_SECONDS = 5.0
 """How long a follower may fail to renew its offer, or to start a reading, before the leader takes its work back."""
@@ -52,14 +52,16 @@ class Dispatcher:
         try:
             while not await asyncio.to_thread(_has_follower, connections):  # noqa: ASYNC110 - there is no event
                 await asyncio.sleep(_LOOK_SECONDS)
+            await sources.check()
             while True:
-                await self._look(client, own.with_sources(sources.seen()))
+                states = sources.seen()
+                await self._look(client, own.with_sources(states), leader_reads_all=reads_all(states))
                 if time.monotonic() > tidy_at:
                     tidy_at = time.monotonic() + FORGOTTEN_SECONDS
                     await self._tidy(client)
                 await asyncio.sleep(_LOOK_SECONDS)
         finally:
-            self._client, self._queue.offered = None, {}
+            self._client, self._queue.offered, self._queue.followers_only = None, {}, False
             client.destroy()
             connections.dispose()
 
@@ -94,11 +96,13 @@ class Dispatcher:
         finally:
             self._awaited.remove(name)
         _READINGS.labels("delivered" if reading else "taken_back").inc()
+        if reading:
+            _log.info("incident=<%s>, worker=<%s> | a follower has read the telemetry", incident_id, worker)
         return reading
 
     async def _result(self, client: DBOSClient, worker: str, name: str) -> SharedReading | None:
         start_by = time.monotonic() + SILENT_SECONDS
-        while worker in self._queue.offered:
+        while self._is_alive(worker):
             await asyncio.sleep(_POLL_SECONDS)
             (found,) = await client.list_workflows_async(workflow_ids=[name], load_input=False)
             if found.status == "SUCCESS":
@@ -108,7 +112,7 @@ class Dispatcher:
         _log.warning("worker=<%s>, workflow=<%s> | not delivered, so the leader does the work", worker, name)
         return None
 
-    async def _look(self, client: DBOSClient, terms: Terms) -> None:
+    async def _look(self, client: DBOSClient, terms: Terms, *, leader_reads_all: bool) -> None:
         await store_terms(self._database, terms)
         found = await client.list_workflows_async(name=OFFER, load_input=False, load_output=False)
         offers = {each.workflow_id: Offer.model_validate(each.attributes or {}) for each in found}
@@ -117,8 +121,14 @@ class Dispatcher:
         for name, offer in offers.items():
             beat, heard = before.get(name, (offer.beat, now - SILENT_SECONDS))
             self._heard[name] = offer.beat, heard if beat == offer.beat else now
-        fit = {name: each.slots for name, each in offers.items() if each.slots and each.terms == terms.shared_digest()}
-        self._queue.offered = {name: n for name, n in fit.items() if now - self._heard[name][1] < SILENT_SECONDS}
+        alive = {name: each for name, each in offers.items() if self._is_alive(name)}
+        fit = {name: each for name, each in alive.items() if each.slots and each.terms == terms.shared_digest()}
+        better = {name: each for name, each in fit.items() if each.reads_all and not leader_reads_all}
+        self._queue.offered = {name: each.slots for name, each in (better or fit).items()}
+        self._queue.followers_only = bool(better)
+
+    def _is_alive(self, worker: str) -> bool:
+        return worker in self._heard and time.monotonic() - self._heard[worker][1] < SILENT_SECONDS
 
     async def _tidy(self, client: DBOSClient) -> None:
         """Delete the readings that nobody is waiting for, and the offers and queues of followers that are gone."""

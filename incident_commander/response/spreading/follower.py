@@ -3,7 +3,9 @@
 import asyncio
 import itertools
 import logging
+import os
 import secrets
+import socket
 from collections.abc import Awaitable, Callable
 from datetime import datetime
 
@@ -16,7 +18,7 @@ from ...telemetry.source import SourceGroup
 from ..readings import Purpose, SharedReading
 from ..workflows.engine import Engine
 from .offers import OFFER, READ, SCHEMA, VERSION, Offer, load_terms
-from .terms import Terms, objection
+from .terms import Terms, objection, reads_all
 
 PART = "shared investigations"
 """The name of the follower's row in /health."""
@@ -63,7 +65,8 @@ class Follower:
         if self._create_offer is None:
             DBOS.workflow(name=READ)(self._workflow)
             self._create_offer = DBOS.workflow(name=OFFER)(_hold_offer)
-        name = f"worker-{secrets.token_hex(6)}"  # new at each launch, so that DBOS has nothing to recover
+        # The name is new at each launch, so that DBOS has nothing to recover.
+        name = f"{socket.gethostname()}-{os.getpid()}-{secrets.token_hex(3)}"
         async with self._engine.following(name, VERSION, SCHEMA):
             started()
             await self._sources.check()
@@ -72,7 +75,10 @@ class Follower:
                     with SetWorkflowID(name):
                         await self._create_offer()
                     await DBOS.register_queue_async(name, polling_interval_sec=_POLL_SECONDS)
-                offer = Offer(beat=beat, slots=self._slots if await self._is_fit(own) else 0, terms=own.shared_digest())
+                slots = self._slots if await self._is_fit(own) else 0
+                offer = Offer(
+                    beat=beat, slots=slots, terms=own.shared_digest(), reads_all=reads_all(self._sources.seen())
+                )
                 await DBOS.update_workflow_attributes_async(name, offer.model_dump())
                 await asyncio.sleep(_OFFER_SECONDS)
 
@@ -81,6 +87,8 @@ class Follower:
             return False
         self._objection = lambda: objection(own, self._sources.seen(), leader)
         if why := self._objection():
+            if PART not in self._problems:
+                _log.warning("%s %s", NO_WORK, why)
             self._problems[PART] = HealthRow(name=PART, state="degraded", detail=f"{NO_WORK} {why}")
         else:
             self._problems.pop(PART, None)

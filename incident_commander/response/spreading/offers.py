@@ -26,6 +26,8 @@ class Offer(Value):
     beat: int = 0
     slots: int = 0
     terms: str = ""
+    reads_all: bool = False
+    """Whether the follower can read all of its sources."""
 
 
 async def load_terms(database: Database) -> Terms | None:

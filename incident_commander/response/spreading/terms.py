@@ -65,6 +65,11 @@ def objection(own: Terms, states: Sequence[SourceState], leader: Terms) -> str:
     return ""
 
 
+def reads_all(states: Sequence[SourceState]) -> bool:
+    """Return whether a worker's sources were all fully readable when they were last used."""
+    return all(each.state not in ("degraded", "down") for each in states)
+
+
 def _digest(value: object) -> str:
     if isinstance(value, Path):
         value = value.read_bytes()

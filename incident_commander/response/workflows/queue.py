@@ -80,10 +80,12 @@ class InvestigationQueue:
 
     Attributes:
         offered: The number of additional slots that each follower offers.
+        followers_only: Whether the followers replace the leader, because they can read a source that it cannot.
     """
 
     def __init__(self, at_once: int, in_storm: Callable[[], bool] = lambda: False) -> None:
         self.offered: Mapping[str, int] = {}
+        self.followers_only = False
         self._at_once = at_once
         self._in_storm = in_storm
         self._waiting: dict[IncidentId, Rank] = {}
@@ -149,8 +151,11 @@ class InvestigationQueue:
 
     def _free_worker(self, rank: Rank) -> str | None:
         """Return the leader if it has a free slot, or else the follower with the most free slots, or else None."""
-        turns = self._turns.values()
-        if sum(turn.rank <= rank and (turn.taken_back or not turn.worker) for turn in turns) < self._at_once:
+        turns = list(self._turns.values())
+        ahead = [turn for turn in turns if turn.rank <= rank]
+        if self.followers_only:
+            turns = ahead  # an urgent incident must still not wait for less urgent ones
+        elif sum(turn.taken_back or not turn.worker for turn in ahead) < self._at_once:
             return ""
         free = {name: slots - sum(turn.worker == name for turn in turns) for name, slots in self.offered.items()}
         return max((name for name in free if free[name] > 0), key=free.__getitem__, default=None)

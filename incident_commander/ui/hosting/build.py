@@ -98,7 +98,7 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
         "REFLEX_FRONTEND_PATH": BASE_PLACEHOLDER,
     }
     command = [sys.executable, "-m", "reflex", "export", "--frontend-only", "--no-zip", "--loglevel", "warning"]
-    with contextlib.nullcontext() if reusable else _downloading_packages(project, environment):
+    with contextlib.nullcontext() if reusable else _downloading_packages(project, environment, lock):
         done = subprocess.run(command, cwd=project, env=environment, capture_output=True, text=True, pass_fds=[lock])
     if done.returncode:
         raise BuildFailed(
@@ -110,10 +110,11 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
 
 
 @contextlib.contextmanager
-def _downloading_packages(project: Path, environment: Mapping[str, str]) -> Iterator[None]:
+def _downloading_packages(project: Path, environment: Mapping[str, str], lock: int) -> Iterator[None]:
     """Install the JavaScript packages while Reflex compiles the pages.
 
-    Reflex then installs whatever is missing, and reports any error.
+    Reflex then installs whatever is missing, and reports any error. npm holds the lock, so that the next build waits
+    for it if this process is killed.
     """
 
     def hand_over() -> None:
@@ -124,7 +125,7 @@ def _downloading_packages(project: Path, environment: Mapping[str, str]) -> Iter
     with tempfile.TemporaryDirectory(dir=project) as folder:
         shutil.copytree(project / "reflex.lock", folder, dirs_exist_ok=True)
         command = ["npm", "ci", "--silent", "--ignore-scripts", "--legacy-peer-deps"]
-        with subprocess.Popen(command, cwd=folder, env=environment) as npm:
+        with subprocess.Popen(command, cwd=folder, env=environment, pass_fds=[lock]) as npm:
             threading.Thread(target=hand_over, daemon=True).start()
             yield
             npm.kill()
