@@ -55,7 +55,7 @@ class ApiError(Exception):
 
 
 class ResponseTooLarge(ApiError):
-    """A response exceeded `MOST_BYTES`."""
+    """A response exceeded the client's `most_bytes`."""
 
 
 class Remedies(NamedTuple):
@@ -77,6 +77,7 @@ class JsonApi(ABC):
     """
 
     at_once: ClassVar[int] = AT_ONCE
+    most_bytes: ClassVar[int] = MOST_BYTES
     busy: ClassVar[tuple[int, ...]] = ()
     """The HTTP statuses that trigger a retry."""
     longest_pause_seconds: ClassVar[float] = math.inf
@@ -159,13 +160,13 @@ class JsonApi(ABC):
         try:
             self._breaker.enter()
             async with asyncio.timeout(self._seconds):
-                answer = await answer_to(self._http, request, MOST_BYTES)
+                answer = await answer_to(self._http, request, self.most_bytes)
         except BreakerOpen as rest:
             raise ApiError(str(rest), self._remedies.reach, down=True) from rest
         except TooLarge as size:
             self._worked()
             raise ResponseTooLarge(f"an answer of {self.name} is {size}", self._remedies.smaller, 200) from size
-        except (httpx.HTTPError, TimeoutError) as error:
+        except (httpx.HTTPError, httpx.InvalidURL, TimeoutError) as error:
             failure = self._unanswered(request, error, begun_at)
             if failure.down:
                 self._breaker.failed(failure.reason)
@@ -192,12 +193,20 @@ class RateLimitedApi(JsonApi):
             if pause > 0:
                 await asyncio.sleep(pause)
             answer = await self._send(request)
-            if answer.status != 429:
+            if (asked := self._pause_after(answer, attempt)) is None:
                 return answer
-            asked = (asked_pause(answer.headers, name) for name in ("retry-after", "x-ratelimit-reset"))
-            self._allowed_at = time.monotonic() + next((each for each in asked if each is not None), 2.0**attempt)
-        pause = max(1.0, self._allowed_at - time.monotonic())
-        raise ApiError(
+            self._allowed_at = time.monotonic() + asked
+        raise self._limited(max(1.0, self._allowed_at - time.monotonic()))
+
+    def _pause_after(self, answer: HttpResponse, attempt: int) -> float | None:
+        """Return how many seconds to wait, or None if the response is not about a rate limit."""
+        if answer.status != 429:
+            return None
+        asked = (asked_pause(answer.headers, name) for name in ("retry-after", "x-ratelimit-reset"))
+        return next((each for each in asked if each is not None), 2.0**attempt)
+
+    def _limited(self, pause: float) -> ApiError:
+        return ApiError(
             f"{self.name} limits the number of requests (status 429) and accepts new ones in {pause:.0f} s",
             "raise its rate limit, or send it fewer requests",
         )

@@ -8,30 +8,33 @@ from urllib.parse import quote
 
 from pydantic import BaseModel, Field, SecretStr
 
+from ..json_api import REQUEST_SECONDS
 from .diff import Comparison, FilePatch
-from .host import COMMIT, RepositoryError
-from .rest import REQUEST_SECONDS, Api, RestClient
+from .host import COMMIT
+from .rest import AnyJson, RestClient
 
 MOST_FILES = 300
 """The maximum number of files that GitHub lists in a comparison."""
 
 
-class GitHub:
+class GitHub(RestClient):
     """Reads repositories through GitHub's REST API. Implements `Host`.
 
     Args:
         url: https://api.github.com, or https://HOST/api/v3 for GitHub Enterprise Server.
     """
 
+    setting = "IC_GITHUB"
+    needs = "read access to the repository's contents"
+
     def __init__(self, url: str, token: SecretStr | None, seconds: float = REQUEST_SECONDS) -> None:
-        api = Api("GitHub", url.rstrip("/"), token, "IC_GITHUB", "read access to the repository's contents")
         headers = {"Accept": "application/vnd.github+json", "X-GitHub-Api-Version": "2022-11-28"}
-        self._client = RestClient(api, headers, seconds)
+        super().__init__("GitHub", url, token, headers, seconds)
 
     async def commit(self, repository: str, revision: str) -> str | None:
         """Resolve a hash or tag to a full commit hash. Return None if it does not exist."""
-        reply = await self._client.get(f"/repos/{repository}/commits/{quote(revision, safe='')}")
-        return self._client.read(_Commit, reply).sha if reply.status == 200 else None
+        found = await self._find(_Commit, f"/repos/{repository}/commits/{quote(revision, safe='')}")
+        return found.sha if found else None
 
     async def compare(self, repository: str, old: str, new: str) -> Comparison:
         """Return the files that differ between two commits.
@@ -48,19 +51,12 @@ class GitHub:
 
     async def check(self, repository: str) -> None:
         """Raise RepositoryError if the repository cannot be read."""
-        reply = await self._client.get(f"/repos/{repository}/commits", {"per_page": "1"})
-        if reply.status != 200:
-            raise _unknown(repository, reply.status)
-
-    async def close(self) -> None:
-        await self._client.close()
+        await self._read(AnyJson, repository, f"/repos/{repository}/commits", {"per_page": "1"})
 
     async def _since_parting(self, repository: str, old: str, new: str) -> tuple[str, Comparison]:
         # The files are on the first page, however few commits it has.
-        reply = await self._client.get(f"/repos/{repository}/compare/{old}...{new}", {"per_page": "1", "page": "1"})
-        if reply.status != 200:
-            raise _unknown(repository, reply.status)
-        answer = self._client.read(_Comparison, reply)
+        path = f"/repos/{repository}/compare/{old}...{new}"
+        answer = await self._read(_Comparison, repository, path, {"per_page": "1", "page": "1"})
         patches = tuple(
             FilePatch(
                 path=file.filename,
@@ -72,13 +68,6 @@ class GitHub:
             for file in answer.files
         )
         return answer.status, Comparison(patches, len(patches) < MOST_FILES)
-
-
-def _unknown(repository: str, status: int) -> RepositoryError:
-    return RepositoryError(
-        f"GitHub shows no repository {repository} ({status})",
-        "correct its name in IC_REPOSITORIES, or set IC_GITHUB_TOKEN to one with read access to its contents",
-    )
 
 
 class _Commit(BaseModel):

@@ -7,57 +7,45 @@ from urllib.parse import quote
 
 from pydantic import BaseModel, Field, SecretStr
 
+from ..json_api import REQUEST_SECONDS
 from .diff import Comparison, FilePatch
-from .host import COMMIT, RepositoryError
-from .rest import REQUEST_SECONDS, Api, RestClient
+from .host import COMMIT
+from .rest import AnyJson, RestClient
 
 
-class GitLab:
+class GitLab(RestClient):
     """Reads repositories through GitLab's REST API. Implements `Host`.
 
     Args:
         url: The URL of the GitLab server, without `/api/v4`.
     """
 
+    setting = "IC_GITLAB"
+    needs = "the scope read_api"
+
     def __init__(self, url: str, token: SecretStr | None, seconds: float = REQUEST_SECONDS) -> None:
         place = f"{url.rstrip('/').removesuffix('/api/v4')}/api/v4"
-        api = Api("GitLab", place, token, "IC_GITLAB", "the scope read_api")
-        self._client = RestClient(api, {"Accept": "application/json"}, seconds)
+        super().__init__("GitLab", place, token, {"Accept": "application/json"}, seconds)
 
     async def commit(self, repository: str, revision: str) -> str | None:
         """Resolve a hash or tag to a full commit hash. Return None if it does not exist."""
-        reply = await self._client.get(f"{_project(repository)}/repository/commits/{quote(revision, safe='')}")
-        return self._client.read(_Commit, reply).id if reply.status == 200 else None
+        found = await self._find(_Commit, f"{_project(repository)}/repository/commits/{quote(revision, safe='')}")
+        return found.id if found else None
 
     async def compare(self, repository: str, old: str, new: str) -> Comparison:
         """Return the files that differ between two commits."""
         asked = {"from": old, "to": new, "straight": "true"}
-        reply = await self._client.get(f"{_project(repository)}/repository/compare", asked)
-        if reply.status != 200:
-            raise _unknown(repository, reply.status)
-        answer = self._client.read(_Comparison, reply)
+        answer = await self._read(_Comparison, repository, f"{_project(repository)}/repository/compare", asked)
         patches = tuple(FilePatch(each.new_path, each.old_path, each.diff, each.left_out) for each in answer.diffs)
         return Comparison(patches, not answer.compare_timeout)
 
     async def check(self, repository: str) -> None:
         """Raise RepositoryError if the project cannot be read."""
-        reply = await self._client.get(f"{_project(repository)}/repository/commits", {"per_page": "1"})
-        if reply.status != 200:
-            raise _unknown(repository, reply.status)
-
-    async def close(self) -> None:
-        await self._client.close()
+        await self._read(AnyJson, repository, f"{_project(repository)}/repository/commits", {"per_page": "1"})
 
 
 def _project(repository: str) -> str:
     return f"/projects/{quote(repository, safe='')}"
-
-
-def _unknown(repository: str, status: int) -> RepositoryError:
-    return RepositoryError(
-        f"GitLab shows no project {repository} ({status})",
-        "correct its name in IC_REPOSITORIES, or set IC_GITLAB_TOKEN to one with the scope read_api",
-    )
 
 
 class _Commit(BaseModel):

@@ -162,6 +162,7 @@ async def test_a_missing_diff_is_a_gap_that_says_how_to_get_it(
     ("reply", "reason"),
     [
         (Reply(500, {}), "answered with status 500"),
+        (Reply(302, {}, {"Location": "/again"}), "redirects in a circle"),
         (Reply(200, b""), "does not match its API"),
         (Reply(200, b"<html>sign in</html>"), "does not match its API"),
         (Reply(200, {"sha": "../../user", "id": "../../user"}), "does not match its API"),
@@ -223,6 +224,15 @@ def test_a_token_with_other_characters_is_refused_and_not_shown(host: CodeHost, 
     with pytest.raises(SourceMisconfigured, match="IC_GITHUB_TOKEN") as caught:
         diffs(host, "acme/shop", token=token)
     assert token.strip() == "" or token.strip() not in str(caught.value)
+
+
+@pytest.mark.parametrize("repository", ["github:acme/none", "gitlab:acme/none"])
+async def test_the_check_names_an_unknown_repository(host: CodeHost, repository: str) -> None:
+    source = diffs(host, repository)
+    state = await source.check()
+    await source.close()
+    assert state.state == "down"
+    assert "shows no repository acme/none; correct its name in IC_REPOSITORIES" in state.detail
 
 
 async def test_the_check_reads_each_repository(host: CodeHost, shop: Repository) -> None:
