@@ -9,13 +9,13 @@ import typer
 from ..analysis.risks import risk_of_defect
 from ..connections import sources_of
 from ..domain.ports import SourceUnavailable
-from ..domain.risk import CapacityPort, Risk
+from ..domain.risk import HISTORY, CapacityPort, Risk
 from ..domain.settings import Settings, read_settings
 from ..domain.telemetry import Window
 from ..onboarding.saved import Saved
 from ..risks.assessing import readings_of
 from ..risks.coverage import covered
-from ..risks.reading import HISTORY, MOST_QUERIES, SWITCHES, is_scanned
+from ..risks.reading import MOST_QUERIES, SWITCHES, is_scanned
 from ..telemetry.unconfigured import NoTelemetry
 from ..views.terminal import gap_lines, printable, wrapped
 from .installed import existing_database, saved_settings

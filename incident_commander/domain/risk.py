@@ -2,12 +2,16 @@
 
 import hashlib
 from dataclasses import dataclass
+from datetime import timedelta
 from decimal import Decimal
 from typing import Literal, Protocol, runtime_checkable
 
 from .base import IncidentId, ServiceName, UtcDatetime, Value
 from .findings import Cure, Defect, Probability
 from .telemetry import Gap, MetricSeries, Window
+
+HISTORY = timedelta(days=14)
+"""How much of a resource's history a forecast is based on."""
 
 RiskKind = Literal["disk", "inodes", "memory", "descriptors", "connections", "expiry", "credits", "quota", "other"]
 RiskStatus = Literal["open", "came_true", "prevented", "passed", "unknown"]

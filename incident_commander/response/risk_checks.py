@@ -14,13 +14,11 @@ from ..domain.findings import Defect
 from ..domain.incident import Incident
 from ..domain.plan import Check, CheckOutcome, Receipt
 from ..domain.ports import Environment, SourceUnavailable
-from ..domain.risk import Capacity, CapacityPort, Risk
+from ..domain.risk import HISTORY, Capacity, CapacityPort, Risk
 from ..domain.telemetry import Gap, Window
 from .observe import observe
 from .stage_context import StageContext
 
-HISTORY = timedelta(days=14)
-"""How much history the agents see. It is as much as a scan reads."""
 FORECAST_SECONDS, DEFECT_SECONDS = 7200.0, 2100.0
 """The time allowed for a risk to go away after its action. A forecast needs enough new samples to show a trend."""
 DEFECT_QUERIES = 500

@@ -1,7 +1,6 @@
 """Decides which sources may be scanned, and remembers how far the scan of each has come."""
 
 from collections.abc import Iterable
-from datetime import timedelta
 from decimal import Decimal
 
 from ..domain.base import JsonObject, UtcDatetime, Value
@@ -10,7 +9,6 @@ from ..store.values import Values
 
 MOST_QUERIES = 100
 """The budget of one scan for each source. The resources of open risks are read again in addition."""
-HISTORY = timedelta(days=14)
 SWITCHES = "risk/switches"
 """The name of the stored value that says which sources an admin has switched on or off."""
 

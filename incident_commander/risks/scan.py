@@ -9,14 +9,14 @@ from datetime import datetime, timedelta
 
 from ..analysis.risks import risk_of_defect
 from ..domain.ports import ChangesPort, SourceUnavailable
-from ..domain.risk import CapacityPort, TrackedRisk
+from ..domain.risk import HISTORY, CapacityPort, TrackedRisk
 from ..domain.telemetry import Change, Window
 from ..response.workers import Workers
 from ..store import Database
 from ..store.risks import forget_outcomes, open_risks, unscored_risks
 from .assessing import ScanResult, needs_second_sighting, readings_of
 from .coverage import covered
-from .reading import HISTORY, MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
+from .reading import MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
 from .tracking import MISSES_TO_LEAVE, track
 
 LOOK_SECONDS = 60.0
