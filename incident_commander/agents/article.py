@@ -9,7 +9,8 @@ from ..domain.incident import Incident
 from ..domain.memory import Correction
 from ..domain.record import IncidentRecord
 from ..domain.times import incident_times
-from .event_text import event_text, fault_words
+from .event_text import event_text
+from .event_text.words import fault_words
 from .postmortem import confidentiality, follow_ups, plain, root_cause, what_fixed_it
 
 

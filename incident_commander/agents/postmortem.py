@@ -20,7 +20,8 @@ from ..domain.texts.stored_reasons import current_wording, lacks_source
 from ..domain.texts.wording import one_line
 from ..domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, incident_times
 from .alert_history import Firing, around_start, counted_names, firings
-from .event_text import closing_of, event_text, label_words
+from .event_text import closing_of, event_text
+from .event_text.words import label_words
 from .key_events import key_events
 
 _MOST_EVIDENCE, _MOST_SERVICES, _MOST_IMPACTS, _MOST_ACTIONS, _MOST_NOTES = 3, 4, 5, 4, 5

@@ -5,7 +5,7 @@ from collections.abc import Callable, Collection, Mapping
 from typing import Literal
 
 from ..actions.catalogue import load_catalogue
-from ..agents.event_text import ENDED_WORDS
+from ..agents.event_text.words import ENDED_WORDS
 from ..agents.plan_reason import plan_reason
 from ..consensus.certificate import supporters
 from ..domain.ballot import VOTERS, QuorumRule, SignedBallot, Tally, Voter

@@ -4,7 +4,7 @@ import math
 from collections.abc import Sequence
 from typing import Literal
 
-from ..agents.event_text import prediction_words
+from ..agents.event_text.words import prediction_words
 from ..domain.base import Value
 from ..domain.findings import Defect, Evidence, Hypothesis, Prediction, PredictionOutcome
 from ..domain.record import IncidentRecord

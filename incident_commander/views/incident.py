@@ -2,7 +2,7 @@
 
 from typing import Literal
 
-from ..agents.event_text import stage_words
+from ..agents.event_text.words import stage_words
 from ..domain.base import Value
 from ..domain.incident import STAGES, Stage
 from ..domain.record import IncidentRecord

@@ -1,6 +1,6 @@
 """Shows the weights that an installation has learned, and what a person said about the cause of an incident."""
 
-from ..agents.event_text import label_words
+from ..agents.event_text.words import label_words
 from ..analysis.learning.local_weights import MOST_RULES
 from ..domain.base import Value
 from ..domain.labels import CauseLabel, LearnedWeight, LocalWeights

@@ -6,7 +6,7 @@ calibration.
 
 from collections.abc import Sequence
 
-from ..agents.event_text import cause_title
+from ..agents.event_text.words import cause_title
 from ..analysis.learning.track_record import Calibration, Pattern, Reliability
 from ..domain.base import Value
 from ..domain.memory import Cause, Memory, Proof, Remembered, Tried

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from ..agents.event_text import ROUND_WORDS
+from ..agents.event_text.words import ROUND_WORDS
 from ..consensus.faults import DESCRIPTIONS
 from ..domain.ballot import Quarantined, QuorumRule, Voter
 from ..domain.base import Value

@@ -7,7 +7,8 @@ shows them as text, never as markup.
 from datetime import datetime, timedelta
 from typing import Literal
 
-from ...agents.event_text import EventText, Tone, event_text, prediction_words
+from ...agents.event_text import EventText, Tone, event_text
+from ...agents.event_text.words import prediction_words
 from ...domain.alert import Alert
 from ...domain.base import Value
 from ...domain.event import EventKind

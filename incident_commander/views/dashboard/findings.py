@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import NamedTuple
 
-from ...agents.event_text import prediction_words
+from ...agents.event_text.words import prediction_words
 from ...domain.ballot import AgentName
 from ...domain.event import AgentRun, Update
 from ...domain.record import IncidentRecord

@@ -5,7 +5,8 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from ...agents.event_text import event_text, prediction_words
+from ...agents.event_text import event_text
+from ...agents.event_text.words import prediction_words
 from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
 from ...domain.base import utc_now

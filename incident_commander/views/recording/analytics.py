@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator
 from itertools import combinations
 
-from ...agents.event_text import stage_words
+from ...agents.event_text.words import stage_words
 from ...business.cost import cumulative_usd, prices_needed, total_usd
 from ...domain.ballot import VOTERS, Judgement, Voter
 from ...domain.base import UtcDatetime, Value

@@ -3,7 +3,8 @@
 from collections.abc import Iterator
 from typing import Literal
 
-from ...agents.event_text import cause_title, event_text
+from ...agents.event_text import event_text
+from ...agents.event_text.words import cause_title
 from ...domain.base import Value
 from ...domain.findings import Anomaly, Prediction
 from ...domain.incident import Stage

@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator, Sequence
 
 from ...agents.diagnosis import CONFIRMED, LIKELY
-from ...agents.event_text import cause_title, stage_words
+from ...agents.event_text.words import cause_title, stage_words
 from ...analysis.learning.calibration import wilson_interval
 from ...domain.base import Value
 from ...domain.event import AgentRun

@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator, Mapping
 
-from ...agents.event_text import disagreement_words, event_text
+from ...agents.event_text import event_text
+from ...agents.event_text.words import disagreement_words
 from ...agents.preference import INDISTINGUISHABLE
 from ...domain.ballot import VOTERS, Judgement, QuorumRule, Voter
 from ...domain.base import Digest, Value

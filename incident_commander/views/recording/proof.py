@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from typing import Literal
 
-from ...agents.event_text import disagreement_words
+from ...agents.event_text.words import disagreement_words
 from ...consensus.examination import examine
 from ...domain.ballot import Certificate
 from ...domain.base import Value

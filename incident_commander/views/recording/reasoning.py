@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from ...agents.event_text import stage_words
+from ...agents.event_text.words import stage_words
 from ...domain.base import Value
 from ...domain.event import AgentRun, Event, EventKind
 from ...domain.incident import STAGES, Stage

@@ -3,7 +3,8 @@
 from collections import Counter
 from collections.abc import Sequence
 
-from ...agents.event_text import disagreement_words, event_text
+from ...agents.event_text import event_text
+from ...agents.event_text.words import disagreement_words
 from ...domain.base import Value
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Mapping, Sequence
 
-from ...agents.event_text import ROUND_WORDS
+from ...agents.event_text.words import ROUND_WORDS
 from ...consensus.faults import DESCRIPTIONS
 from ...consensus.quarantine import load_rules
 from ...consensus.rule import rule as installed_rule

@@ -1,0 +1,122 @@
+"""Describes the events in which a plan is chosen, approved, run and verified."""
+
+from collections.abc import Sequence
+
+from pydantic import JsonValue
+
+from ...domain.ballot import Rejection, Round, SignedBallot, Tally
+from ...domain.base import Digest
+from ...domain.event import Event
+from ...domain.plan import Action, ApprovalAnswer, ApprovalRequest, Authorisation, CheckOutcome, Plan, Receipt
+from ...domain.reason_codes import coded_reason
+from ...domain.texts import wording as text
+from ...domain.texts.stored_reasons import current_wording, reason_of
+from .base import EventText, Tone, capitalised, list_field, text_field
+from .words import ENDED_WORDS, ROUND_WORDS, disagreement_words
+
+_DECISIONS: dict[str, tuple[str, Tone]] = {
+    "allow": ("Policy allows the plan", "good"),
+    "deny": ("Policy denies the plan", "bad"),
+    "needs_approval": ("Policy requires approval", "warn"),
+}
+
+
+def about_vote(event: Event, plans: Sequence[Plan]) -> EventText | None:
+    """Describe an event of the vote. Return None for any other event."""
+    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    match event.kind:
+        case "plans.proposed":
+            proposed = list_field(payload, "plans")
+            return EventText(f"{text.counted(len(proposed), 'plan')} proposed", "; ".join(map(_action, proposed)))
+        case "plan.edited":
+            edited = text.plan_text(Plan.model_validate(payload["plan"]))
+            return EventText(f"{by} changed the plan: {edited}", reason, "mark")
+        case "round.opened":
+            opened = Round.model_validate(payload)
+            if opened.why == "renewed" and coded_reason(event.kind, payload).code == "after_closing":
+                return EventText("Review of the closed incident started", tone="quiet")
+            if opened.why == "renewed":
+                return EventText("Investigated again", capitalised(reason), "mark")
+            return EventText(f"Voting round {opened.round}: {ROUND_WORDS[opened.why]}", capitalised(reason), "mark")
+        case "evidence.cited":
+            cited = text.counted(len(list_field(payload, "evidence")), "observation")
+            return EventText(f"The votes cite {cited}", tone="quiet")
+        case "ballot.cast":
+            ballot = SignedBallot.model_validate(payload).ballot
+            choice, sure = ballot.judgement.choice, text.share(ballot.judgement.confidence)
+            chosen = "abstained" if choice is None else f"voted: {text.plan_text(_plan(choice, plans))} ({sure})"
+            return EventText(f"{text.sentence(ballot.voter)} {chosen}", text.vote_reason(ballot.judgement))
+        case "ballot.rejected":
+            rejected = Rejection.model_validate(payload)
+            why = text.words(rejected.reason)
+            return EventText(f"Vote from {rejected.sender} rejected: {why}", rejected.detail, "bad")
+        case "quorum.reached" | "quorum.failed":
+            tally = Tally.model_validate(payload)
+            if tally.certificate is None:
+                return EventText("No agreement on a plan", disagreement_words(tally), "warn")
+            digest, rule = tally.certificate.plan_digest, tally.certificate.rule
+            agreed = _plan(digest, plans)
+            return EventText(
+                f"{len(tally.votes[digest])} of {rule.n} agents agree, {rule.required} needed",
+                text.plan_text(agreed) if agreed else "",
+                "good",
+            )
+    return None
+
+
+def about_action(event: Event) -> EventText | None:
+    """Describe an event about approving, running or verifying an action. Return None for any other event."""
+    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    match event.kind:
+        case "authorisation.decided":
+            decided = Authorisation.model_validate(payload["authorisation"])
+            title, tone = _DECISIONS[decided.decision]
+            return EventText(title, capitalised(current_wording(decided.reason)), tone)
+        case "approval.requested" if event.clock == "simulated":
+            # Its deadline is on the wall clock if a person answers, and else on the simulated one.
+            return EventText("Approval requested", tone="warn")
+        case "approval.requested":
+            expires_at = ApprovalRequest.model_validate(payload).expires_at
+            return EventText("Approval requested", f"Expires {text.date_time(expires_at)} UTC", "warn")
+        case "approval.answered":
+            answer = ApprovalAnswer.model_validate(payload).answer
+            title = "Approval expired" if answer == "expired" else f"{text.sentence(answer)} by {by}"
+            return EventText(title, reason, "good" if answer == "approved" else "warn")
+        case "checks.registered":
+            return EventText(f"{text.counted(len(list_field(payload, 'checks')), 'check')} defined to verify the fix")
+        case "action.requested" | "rollback.requested":
+            return EventText(f"{_noun(event)} requested: {_action(payload)}", reason, "mark")
+        case "action.received" | "rollback.received":
+            receipt = Receipt.model_validate(payload)
+            undone = event.kind == "rollback.received" and receipt.applied
+            what = "Rolled back" if undone else f"{_noun(event)} {ENDED_WORDS[receipt.ended]}"
+            return EventText(
+                f"{what}: {text.action_text(receipt.action)}",
+                capitalised(current_wording(receipt.detail)),
+                "good" if receipt.applied else "warn" if receipt.ended == "dry_run" else "bad",
+            )
+        case "check.judged":
+            return _check_judged(CheckOutcome.model_validate(payload))
+    return None
+
+
+def _check_judged(outcome: CheckOutcome) -> EventText:
+    noun = "Safety check" if outcome.check.guard else "Check"
+    ended = "passed" if outcome.met else "failed" if outcome.seen else "had no data"
+    title = f"{noun} {ended}: {text.check_text(outcome.check)}"
+    return EventText(title, tone="good") if outcome.met else EventText(title, outcome.reason, "bad")
+
+
+def _noun(event: Event) -> str:
+    """Return `Action` or `Rollback`, depending on the kind of event."""
+    return event.kind.partition(".")[0].capitalize()
+
+
+def _action(payload: JsonValue) -> str:
+    """Describe the action in the payload of a plan or a request."""
+    action = payload.get("action") if isinstance(payload, dict) else None
+    return text.action_text(Action.model_validate(action) if action is not None else None)
+
+
+def _plan(digest: Digest, plans: Sequence[Plan]) -> Plan | None:
+    return next((plan for plan in plans if plan.digest == digest), None)

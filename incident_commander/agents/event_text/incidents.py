@@ -1,0 +1,143 @@
+"""Describes the events that change an incident, its alerts and its reports."""
+
+from datetime import datetime
+from typing import NamedTuple
+
+from ...domain.base import JsonObject
+from ...domain.event import PAGER, Event, EventKind, Update
+from ...domain.incident import FIX_PREFIX
+from ...domain.manual import Hint, Order
+from ...domain.reason_codes import coded_reason
+from ...domain.texts import wording as text
+from ...domain.texts.stored_reasons import current_wording, reason_of
+from .base import EventText, Tone, capitalised, text_field
+
+_STATUSES: dict[str, tuple[str, Tone]] = {
+    "open": ("Reopened", "mark"),
+    "awaiting_approval": ("Waiting for approval", "warn"),
+    "resolved": ("Resolved", "good"),
+    "escalated": ("Escalated to a responder", "warn"),
+    "closed": ("Closed", "mark"),
+}
+_ALERT_CHANGES: dict[EventKind, tuple[str, Tone]] = {
+    "alert.grouped": ("added", "plain"),
+    "alert.resent": ("updated", "quiet"),
+    "alert.acknowledged": ("acknowledged", "plain"),
+    "alert.resolved": ("resolved", "good"),
+    "alert.expired": ("expired", "quiet"),
+    "alert.moved": ("moved to another incident", "plain"),
+}
+_AUDIENCES = {
+    "on_call": "the on-call engineer",
+    "stakeholders": "stakeholders",
+    "status_page": "the status page",
+}
+
+
+class Closing(NamedTuple):
+    """The person who closed an incident, with their comment and the optional reason that they selected."""
+
+    by: str
+    closure: str
+    comment: str
+
+
+def closing_of(event: Event) -> Closing | None:
+    """Return who closed the incident and why, or None if the event does not record a manual closure."""
+    why = coded_reason(event.kind, event.payload, event.actor)
+    if why.code != "closed_by_person":
+        return None
+    return Closing(event.actor, text_field(event.payload, "closure"), why.comment)
+
+
+def about_incident(event: Event) -> EventText | None:
+    """Describe an event about an incident's state, alerts or reports. Return None for any other event."""
+    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    match event.kind:
+        case "incident.opened":
+            if "risk" in payload:
+                return EventText("Fix started", text_field(payload, "reason"), "mark")
+            return EventText("Incident opened", text_field(payload, "title", "reason"), "mark")
+        case "incident.status_changed":
+            return _status_changed(event, reason)
+        case "incident.handed_over":
+            return EventText(
+                f"{event.actor} handed the incident over to {text_field(payload, 'to')}",
+                text_field(payload, "reason"),
+                "mark",
+            )
+        case "incident.taken" if "scope" in payload:
+            return EventText(f"Acknowledged by {by} for their own team", reason, "mark")
+        case "incident.taken":
+            return EventText(f"Acknowledged by {by}", reason, "mark")
+        case "incident.released" if event.actor == PAGER:
+            return EventText(f"The acknowledgement by {by} no longer applies", reason, "warn")
+        case "incident.released":
+            return EventText(f"Acknowledgement by {by} withdrawn", reason, "mark")
+        case "incident.edited" if payload["field"] == "public":
+            return EventText(f"{event.actor} made the incident {'public' if payload['to'] else 'private'}", tone="mark")
+        case "incident.edited" if payload["field"] == "start":
+            start = text.date_time(datetime.fromisoformat(text_field(payload, "to")))
+            return EventText("Start time corrected", f"The incident counts from {start} UTC")
+        case "incident.edited" if event.actor == PAGER:
+            return EventText("Title changed to match the firing alerts", text_field(payload, "to"), "quiet")
+        case "incident.edited":
+            change = f"From {payload['from']} to {payload['to']}"
+            return EventText(f"{event.actor} changed the {payload['field']}", change, "mark")
+        case "incident.snoozed" if until := text_field(payload, "until"):
+            return EventText(f"Snoozed until {text.date_time(datetime.fromisoformat(until))} UTC", tone="mark")
+        case "incident.snoozed":
+            return EventText("No longer snoozed", tone="mark")
+        case "hint.given" | "hint.withdrawn":
+            verb = "gave" if event.kind == "hint.given" else "withdrew"
+            return EventText(f"{event.actor} {verb} a hint", Hint.model_validate(payload).text, "mark")
+        case "order.given":
+            return EventText(f"{by} ordered: {text.plan_text(Order.model_validate(payload).plan)}", reason, "mark")
+        case kind if kind in _ALERT_CHANGES:
+            return _alert(payload, *_ALERT_CHANGES[kind])
+        case "update.published":
+            return _update(Update.model_validate(payload))
+        case "impact.compared":
+            ours, human = payload.get("ours_usd"), payload.get("human_usd")
+            if not isinstance(ours, int | float) or not isinstance(human, int | float):
+                return EventText("Customer cost compared")
+            costs = f"{text.whole_usd(ours)} with the agents, {text.whole_usd(human)} with a simulated engineer"
+            return EventText("Simulated costs calculated", costs)
+    return None
+
+
+def _status_changed(event: Event, reason: str) -> EventText:
+    payload = event.payload
+    title, tone = _STATUSES[text_field(payload, "to")]
+    detail = capitalised(reason)
+    if closing := closing_of(event):
+        detail = closing.comment
+        if closing.closure == "fixed_by_hand":
+            title, tone = f"Resolved by {closing.by}", "good"
+        else:
+            title = f"Closed by {closing.by}" + (f": {text.words(closing.closure)}" if closing.closure else "")
+    elif payload["to"] == "escalated" and event.incident_id.startswith(FIX_PREFIX):
+        title = "The risk was not fixed"
+    elif payload["to"] == "open" and payload.get("from") not in ("resolved", "closed"):
+        title, tone = "Response resumed", "plain"
+    if until := text_field(payload, "silenced_until"):
+        silenced = f"Its firing alerts are silenced until {text.date_time(datetime.fromisoformat(until))} UTC."
+        detail = f"{text.full_stop(detail)} {silenced}".lstrip()
+    return EventText(title, detail, tone)
+
+
+def _alert(payload: JsonObject, verb: str, tone: Tone) -> EventText:
+    name, service = text_field(payload, "name", "alert"), text_field(payload, "service")
+    title = f"Alert {verb}: {name}" + (f" on {service}" if service else "")
+    return EventText(
+        title, capitalised(current_wording(text_field(payload, "reason")) or text_field(payload, "summary")), tone
+    )
+
+
+def _update(update: Update) -> EventText:
+    audience = _AUDIENCES[update.audience]
+    if update.delivered_to:
+        return EventText(f"Notified {audience}", update.subject)
+    if update.failures:
+        return EventText(f"Could not notify {audience}", update.subject, "bad")
+    return EventText(f"Update written for {audience}", update.subject)

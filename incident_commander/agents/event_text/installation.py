@@ -1,0 +1,44 @@
+"""Describes the events that concern the whole installation."""
+
+from ...domain.event import Event
+from ...domain.manual import Silence
+from ...domain.override import Override
+from ...domain.texts import wording as text
+from ...domain.texts.stored_reasons import reason_of
+from .base import EventText, capitalised, text_field
+
+
+def about_installation(event: Event) -> EventText | None:
+    """Describe an event about risks, automation or settings. Return None for any other event."""
+    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    match event.kind:
+        case "risk.found" | "risk.handled" | "risk.scored":
+            change = text.words(text_field(payload, "change") or text_field(payload, "status") or "found")
+            return EventText(
+                f"Risk for {text_field(payload, 'service')}: {change}", text_field(payload, "what"), "mark"
+            )
+        case "scan.switched":
+            return EventText(f"{by} switched {'on' if payload.get('on') else 'off'} the scan of {payload['source']}")
+        case "kill_switch.thrown":
+            return EventText(f"{by} {'stopped' if payload.get('on') else 'resumed'} all actions", reason, "warn")
+        case "trust.changed":
+            action, before, after = (text.words(text_field(payload, key)) for key in ("action", "before", "after"))
+            if before == after:
+                return EventText(f'Track record of "{action}" updated', capitalised(reason), "quiet")
+            return EventText(f'Trust in "{action}" changed from {before} to {after}', capitalised(reason), "warn")
+        case "fault.injected" if fault := text_field(payload, "fault"):
+            return EventText(f'{by} injected the fault "{fault}" into the {payload["voter"]} agent', reason, "warn")
+        case "fault.injected":
+            return EventText(f"{by} removed the injected fault from the {payload['voter']} agent", reason, "mark")
+        case "agent.quarantined":
+            title = f"The {payload['voter']} agent was quarantined: {text.words(reason)}"
+            return EventText(title, text_field(payload, "detail"), "warn")
+        case "silence.set" | "silence.ended":
+            return EventText(text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).subject)
+        case "override.set" | "override.removed":
+            did = "added" if event.kind == "override.set" else "removed"
+            return EventText(f"{event.actor} {did} an override", Override.model_validate(payload).summary)
+        case "routes.changed":
+            verb = "undid a change to" if payload.get("is_undo") else "changed"
+            return EventText(f"{event.actor} {verb} the on-call setup", text_field(payload, "changes"))
+    return None

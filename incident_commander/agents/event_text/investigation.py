@@ -1,0 +1,147 @@
+"""Describes the events in which the agents and models investigate an incident and learn from it."""
+
+from collections.abc import Sequence
+
+from ...domain.base import JsonObject
+from ...domain.event import AgentRun, Event
+from ...domain.findings import Diagnosis, Prediction
+from ...domain.labels import CauseLabel
+from ...domain.memory import Correction, Recalled, Remembered
+from ...domain.model_investigation import ModelInvestigation, Step
+from ...domain.reasoning import AiAnswers
+from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import place_text
+from ...domain.texts.fault_texts import cause_phrase, cause_words
+from ...domain.texts.model_texts import conclusion_text, without_untrusted_name
+from ...domain.texts.stored_reasons import current_wording, reason_of
+from ..ai_answers_text import ai_answers_text
+from .base import EventText, capitalised, list_field, text_field
+from .words import fault_words, label_words, prediction_words, stage_words
+
+_PREDICTION_OUTCOMES = {"hit": "came true", "miss": "did not come true", "unscored": "could not be checked"}
+
+
+def about_investigation(event: Event) -> EventText | None:
+    """Describe an event of the investigation. Return None for any other event."""
+    payload = event.payload
+    match event.kind:
+        case "stage.started":
+            return EventText(f"{stage_words(text_field(payload, 'stage'))} started", tone="quiet")
+        case "stage.finished":
+            return _stage_finished(payload)
+        case "agent.ran":
+            return _agent_ran(AgentRun.model_validate(payload))
+        case "counsel.given":
+            answers = AiAnswers.model_validate(payload)
+            if answers.trouble:
+                title = "Some AI services could not be asked; the response continues without them"
+                return EventText(title, ai_answers_text(answers), "warn")
+            return EventText("AI services were asked in addition to local analysis", ai_answers_text(answers), "quiet")
+        case "model.step":
+            return EventText(Step.model_validate(payload["step"]).title, tone="quiet")
+        case "model.finished":
+            done = ModelInvestigation.model_validate(payload)
+            if done.conclusion is not None:
+                said = conclusion_text(done.conclusion, [*map(without_untrusted_name, done.suggestions)])
+                return EventText(said.removesuffix("."), done.ended, "mark" if done.is_decided else "plain")
+            causes = text.listed([cause_phrase(each.fault, each.service) for each in done.suggestions])
+            title = f"Suggested by the model: {causes}" if causes else "The model finished without a suggestion"
+            return EventText(title, done.ended)
+        case "memory.recalled":
+            recalled = Recalled.model_validate(payload)
+            evidence = [
+                *(each.evidence for each in recalled.testimony),
+                *(each.evidence for each in recalled.experience),
+            ]
+            said = ". ".join(each.what for each in evidence) or "Their causes are unknown"
+            return EventText(f"{text.counted(len(recalled.similar), 'similar incident')} found in memory", said)
+        case "anomalies.detected":
+            anomalies = list_field(payload, "anomalies")
+            services = sorted({text_field(anomaly, "service") for anomaly in anomalies})
+            if not services:
+                return EventText("No abnormal metrics found")
+            return EventText(
+                f"{text.counted(len(anomalies), 'abnormal metric')} found", f"Services: {', '.join(services)}"
+            )
+        case "diagnosis.made":
+            diagnosis = Diagnosis.model_validate(payload)
+            cause = diagnosis.cause
+            if cause is None:
+                advice = f"Next step: {current_wording(diagnosis.next_question)}" if diagnosis.next_question else ""
+                return EventText(
+                    place_text(diagnosis.place) if diagnosis.place else "Root cause unknown", advice, "warn"
+                )
+            return EventText(
+                f"Root cause {diagnosis.verdict}: {cause_words(cause)} ({text.share(cause.probability)})",
+                cause.defect.what
+                if cause.defect
+                else text.full_stop(diagnosis.headline)
+                if diagnosis.headline
+                else f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against",
+                "mark",
+            )
+        case "predictions.made":
+            return _predictions(event, [Prediction.model_validate(each) for each in list_field(payload, "predictions")])
+        case "predictions.scored":
+            outcomes = [text_field(outcome, "outcome") for outcome in list_field(payload, "outcomes")]
+            counts = [f"{outcomes.count(key)} {said}" for key, said in _PREDICTION_OUTCOMES.items() if key in outcomes]
+            return (
+                EventText("Predictions checked", ", ".join(counts))
+                if counts
+                else EventText("No predictions to check", tone="quiet")
+            )
+    return None
+
+
+def about_learning(event: Event) -> EventText | None:
+    """Describe a change to the incident memory or to a stated cause. Return None for any other event."""
+    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    match event.kind:
+        case "outcome.remembered":
+            remembered = Remembered.model_validate(payload)
+            resolution = remembered.outcome.resolution or "no action was taken"
+            return EventText(f"Outcome stored in memory: {remembered.proof}", capitalised(resolution), "quiet")
+        case "memory.corrected":
+            correction = Correction.model_validate(payload)
+            said = "nothing was wrong"
+            if correction.cause is not None:
+                said = fault_words(correction.cause.fault, correction.cause.service)
+            return EventText(f"{by} corrected the cause of {correction.incident_id}: {said}", reason, "mark")
+        case "cause.labelled":
+            label = CauseLabel.model_validate(payload)
+            verb = "confirmed" if label.confirms else "corrected"
+            return EventText(f"{by} {verb} the cause: {label_words(label)}", reason, "mark")
+    return None
+
+
+def _stage_finished(payload: JsonObject) -> EventText:
+    stage = stage_words(text_field(payload, "stage"))
+    if error := text_field(payload, "error"):
+        return EventText(f"{stage} failed and was skipped", error, "bad")
+    wall, charged = payload.get("wall_ms"), payload.get("clock_seconds")
+    parts = []
+    if isinstance(wall, int | float):
+        parts.append(f"computed in {text.milliseconds(wall)}")
+    if isinstance(charged, int | float) and charged:
+        parts.append(f"{text.duration(charged)} on the incident's clock")
+    return EventText(f"{stage} finished", capitalised(", ".join(parts)), "quiet")
+
+
+def _agent_ran(run: AgentRun) -> EventText:
+    if run.error:
+        return EventText(f"{text.sentence(run.agent)} agent failed", run.error, "bad")
+    read = ", ".join(f"{count:,} {what}" for what, count in run.inputs.items() if count)
+    sure = f", confidence {text.share(run.confidence)}" if run.confidence is not None else ""
+    title = f"{text.sentence(run.agent)} agent ran in {text.milliseconds(run.duration_ms)}{sure}"
+    return EventText(title, f"Read {read}" if read else "", "quiet")
+
+
+def _predictions(event: Event, predictions: Sequence[Prediction]) -> EventText:
+    """Describe the predictions by giving their count, the most likely prediction and its expected time."""
+    if not predictions:
+        return EventText("No predictions made", tone="quiet")
+    first = max(predictions, key=lambda prediction: prediction.probability)
+    within = f"within {text.time_between(event.occurred_at, first.by)} ({text.share(first.probability)})"
+    return EventText(
+        f"{text.counted(len(predictions), 'prediction')} made", f"If nobody acts: {prediction_words(first)} {within}"
+    )

@@ -1,0 +1,70 @@
+"""Puts stages, causes, predictions and the results of votes into words."""
+
+from ...domain.ballot import VOTERS, Tally
+from ...domain.findings import FaultKind, Prediction
+from ...domain.labels import CauseLabel
+from ...domain.plan import Ended
+from ...domain.texts import wording as text
+from ...domain.texts.fault_texts import cause_phrase
+from ...domain.texts.stored_reasons import current_wording
+from .base import capitalised
+
+ENDED_WORDS: dict[Ended, str] = {
+    "applied": "applied",
+    "refused": "not applied",
+    "dry_run": "only rehearsed",
+    "half_done": "half done",
+    "unknown": "outcome unknown",
+}
+ROUND_WORDS = {
+    "first": "plans were proposed",
+    "disagreement": "the agents disagreed, so they share their evidence",
+    "edited": "a person changed the plan",
+    "stale": "the votes had expired",
+    "renewed": "the incident continues, so it is investigated again",
+}
+_STAGES = {
+    "detect": "Detection",
+    "diagnose": "Diagnosis",
+    "predict": "Prediction",
+    "propose": "Planning",
+    "deliberate": "Voting",
+    "authorise": "Policy check",
+    "execute": "Execution",
+    "verify": "Verification",
+    "communicate": "Communication",
+    "learn": "Review",
+}
+
+
+def stage_words(stage: str) -> str:
+    """Return the display name of a stage, for example `Voting` for `deliberate`."""
+    return _STAGES.get(stage, text.sentence(stage))
+
+
+def fault_words(fault: FaultKind, service: str) -> str:
+    """Describe a fault in a service in the same format as `cause_words`."""
+    return cause_phrase(fault, service).removeprefix("a ").removeprefix("an ")
+
+
+def label_words(label: CauseLabel) -> str:
+    """Describe the cause that a person stated."""
+    if label.service is None:
+        return "nothing was wrong"
+    return " or ".join(fault_words(kind, label.service) for kind in label.kinds) or f"a fault in {label.service}"
+
+
+def cause_title(fault: FaultKind, service: str) -> str:
+    """Format a cause as a heading, for example `Memory leak in orders`."""
+    return capitalised(fault_words(fault, service))
+
+
+def prediction_words(prediction: Prediction) -> str:
+    """Describe what is predicted, for example `checkout error above 5%`."""
+    limit = text.quantity(prediction.threshold, prediction.unit)
+    return f"{prediction.service} {text.metric_text(prediction.metric)} {prediction.direction} {limit}"
+
+
+def disagreement_words(tally: Tally) -> str:
+    """Return a sentence that explains why a round of voting reached no decision."""
+    return "No agent had data to vote." if len(tally.abstained) == len(VOTERS) else current_wording(tally.reason)
