@@ -257,6 +257,7 @@ RENAMED = {
     "analysis.changes.in_effect": {"Landing": "ChangeInEffect"},
     "analysis.root_cause.reading": {"Reading": "IncidentReading"},
     "analysis.root_cause.weighing": {"Scene": "CauseContext"},
+    "api.approvals": {"Answer": "ApprovalBody"},
     "api.controls": {"AdviceHeard": "AdviceCounted"},
     "api.opsgenie.protocol": {"Answer": "OpsgenieAnswer"},
     "api.slack": {"Heard": "PressResult"},

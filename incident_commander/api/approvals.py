@@ -26,7 +26,7 @@ class Pending(BaseModel):
     approvals: tuple[PendingApproval, ...]
 
 
-class Answer(BaseModel):
+class ApprovalBody(BaseModel):
     """A person's answer to an approval request.
 
     Attributes:
@@ -39,7 +39,7 @@ class Answer(BaseModel):
             model has disagreed with the agents since then.
     """
 
-    model_config = ConfigDict(extra="forbid", strict=True, allow_inf_nan=False)
+    model_config = ConfigDict(title="Answer", extra="forbid", strict=True, allow_inf_nan=False)
 
     plan: Digest = Field(pattern="^[0-9a-f]{64}$")
     answer: Literal["approved", "denied"]
@@ -85,10 +85,10 @@ def approvals_router(services: ApiServices) -> APIRouter:
             409: {"model": Problem, "description": "There is no open approval request for this plan."},
         },
         summary="Answer an approval request",
-        openapi_extra=body_of(Answer),
+        openapi_extra=body_of(ApprovalBody),
     )
     async def answer(incident_id: IncidentKey, request: Request, operator: Acting) -> Answered:
-        given = await read_as(Answer, request)
+        given = await read_as(ApprovalBody, request)
         channels = services.routing.channels_of(operator.name) if operator.has_account else ()
         await services.operations.approvals.answer(
             IncidentId(incident_id),
