@@ -14,6 +14,8 @@ KEEP_ALIVE_SECONDS = 620
 This must exceed the proxy's idle timeout. Otherwise the proxy may send a request just as the connection closes, and
 return a 502. The longest common timeout is 600 seconds (Google's load balancer), and the AWS stack uses 300 seconds.
 """
+STOP_SECONDS = 13.0
+"""How long the server may take to stop before it is killed."""
 _OPEN_FILES = 10_240
 MOST_CONNECTIONS = _OPEN_FILES - 2_048
 """The maximum number of open connections, including idle ones. Some file descriptors are reserved for other work."""

@@ -2,6 +2,7 @@
 
 import contextlib
 import gc
+import multiprocessing
 import os
 import signal
 import sys
@@ -13,7 +14,7 @@ from pathlib import Path
 from starlette.types import ASGIApp
 
 from ..domain.settings import read_settings
-from ..process import KEEP_ALIVE_SECONDS, MOST_CONNECTIONS
+from ..process import KEEP_ALIVE_SECONDS, MOST_CONNECTIONS, STOP_SECONDS
 from ..ui.hosting.build import BASE_PLACEHOLDER, built_pages, fingerprint, pages_folder
 from ..ui.hosting.cache import cache_folder
 from ..ui.hosting.pending import PendingPages, empty_build
@@ -57,6 +58,8 @@ def serve(host: str, port: int) -> None:
 
 
 def _application(build_into: Path | None) -> ASGIApp:
+    if (server := multiprocessing.parent_process()) is not None:
+        threading.Thread(target=_stop_after, args=(server.pid,), daemon=True).start()
     # The build starts in the worker, because a process that is forked during a build would keep its lock.
     pending = PendingPages(build_into) if build_into else None
 
@@ -75,11 +78,13 @@ def _application(build_into: Path | None) -> ASGIApp:
         return app()
 
 
-def _stop_after(launcher: int) -> None:
-    """Shut the server down if `up` is killed. Otherwise the server would hold the port and block the next start."""
-    while os.getppid() == launcher:
+def _stop_after(parent: int) -> None:
+    """Shut this process down if its parent is killed. Otherwise it would hold the port and block the next start."""
+    while os.getppid() == parent:
         time.sleep(_WATCH_SECONDS)
     os.kill(os.getpid(), signal.SIGTERM)
+    time.sleep(STOP_SECONDS)  # a worker that is still loading the application ignores SIGTERM
+    os.kill(os.getpid(), signal.SIGKILL)
 
 
 if __name__ == "__main__":

@@ -20,6 +20,7 @@ from ..manual.build import built_manual
 from ..onboarding.origins import program
 from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import ignored_settings, port_problem, require_startable
+from ..process import STOP_SECONDS
 from ..store import DatabaseUnusable, check_database, migrate
 from ..ui.hosting.build import built_pages
 from ..ui.hosting.cache import BuildFailed, cache_folder
@@ -32,8 +33,6 @@ HEARD_SECONDS = 3.0
 
 The server may have received the same signal, in which case it is already shutting down.
 """
-STOP_SECONDS = 13.0
-"""How long the server may take to stop before it is killed."""
 
 
 def up(

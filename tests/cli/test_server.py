@@ -1,11 +1,19 @@
 """The pages are built again exactly when something that they depend on has changed, and the server suits a proxy."""
 
 import os
+import signal
+import sys
+from pathlib import Path
 from unittest.mock import patch
 
+import httpx
 import pytest
 
+from incident_commander.bench.process_group import processes
 from incident_commander.cli.server import fingerprint, serve
+from incident_commander.operating.preflight import port_problem
+from incident_commander.ui.hosting.cache import locked
+from tests.running import ProcessGroup, free_port, wait_until
 
 
 @pytest.mark.parametrize(
@@ -50,3 +58,28 @@ def test_idle_connections_outlast_those_of_load_balancers(tmp_path):
     ):
         serve("127.0.0.1", 8000)
     assert server.call_args.kwargs["http1_settings"].header_read_timeout > 600_000
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("is_ready", [True, False], ids=["serving", "starting"])
+def test_every_process_ends_if_up_and_its_child_are_killed(tmp_path, is_ready):
+    def child_of(parent):
+        return next((pid for pid, its_parent, _ in processes() if its_parent == parent), None)
+
+    cache, port = tmp_path / "cache", free_port()
+    env = {name: value for name, value in os.environ.items() if not name.startswith(("IC_", "REFLEX_"))}
+    env |= {"IC_CACHE_DIR": str(cache), "IC_DATA_DIR": str(tmp_path / "data")}
+    command = [Path(sys.executable).with_name("incident-commander"), "up", "--port", port]
+    with (
+        locked(cache / "tools/build.lock"),  # so that no pages are built
+        ProcessGroup(command, log=tmp_path / "log", cwd=tmp_path, env=env) as up,
+        httpx.Client() as client,  # its connection stays open
+    ):
+        server = up.wait_until(lambda: child_of(up.pid), 120, "the server")
+        up.wait_until(lambda: child_of(server), 120, "the worker")
+        if is_ready:
+            up.wait_until(lambda: client.get(f"http://127.0.0.1:{port}/health/ready").is_success, 240, "readiness")
+        os.kill(server, signal.SIGKILL)
+        os.kill(up.pid, signal.SIGKILL)
+        wait_until(lambda: not up.members(), 120, "every process to end")
+        assert not port_problem("127.0.0.1", port)
