@@ -13,7 +13,7 @@ from ..domain.texts.diagnosis_texts import place_text
 from ..domain.texts.fault_texts import cause_words
 from ..domain.times import IncidentTimes, NamedTime, is_response
 from .alert_history import Firing, around_start, counted_names
-from .event_text import closing_of, event_text
+from .event_text import closing_of, event_text, is_closure
 
 MOST_KEY_EVENTS = 12
 """The maximum number of key events, chosen so that the longest postmortem fits on two pages."""
@@ -48,7 +48,7 @@ def key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Fi
     response = next((each for each in record.events if is_response(each.kind, each.payload)), None)
     end = record.latest("incident.status_changed") if record.incident.ended_at else None
     rows = [KeyEvent(each.at, _moment(each, response, end), each.label) for each in times.moments()]
-    if end and end.payload["to"] == "closed" and end.payload.get("closure") != "fixed_by_hand":
+    if end and is_closure(end):
         rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
     rows += _later_alerts(around_start(record, alerts)[1])
     merged: dict[str, KeyEvent] = {}

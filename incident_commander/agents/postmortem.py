@@ -20,7 +20,7 @@ from ..domain.texts.stored_reasons import current_wording, lacks_source
 from ..domain.texts.wording import one_line
 from ..domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, incident_times
 from .alert_history import Firing, around_start, counted_names, firings
-from .event_text import closing_of, event_text
+from .event_text import closing_of, event_text, is_closure
 from .event_text.words import label_words
 from .key_events import key_events
 
@@ -151,7 +151,7 @@ def _summary(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firi
     if times.resolved_at and times.duration:
         again = ", including the time until it was reopened" if any(map(reopens, record.events)) else ""
         end = record.latest("incident.status_changed")
-        how = "closed" if end and event_text(end).title.startswith("Closed") else "resolved"
+        how = "closed" if end and is_closure(end) else "resolved"
         when = _time(times.resolved_at, times)
         said.append(f"The incident was {how} at {when}, {times.duration.text} after it started{again}.")
     return " ".join(said)

@@ -7,6 +7,7 @@ from botocore.parsers import ResponseParserError  # type: ignore[import-untyped]
 from pydantic import BaseModel, Field, ValidationError
 
 from ..domain.ports import CallFailed
+from ..domain.telemetry import RAISE_LIMIT
 from ..domain.texts.messages import first_mistake
 from .answers import MOST_OF_AN_ID
 
@@ -227,7 +228,7 @@ def _refused(call: str, refusal: _Refusal) -> AwsError:
     said = f"{call} was refused with {code or refusal.metadata.status}: {told}{asked}"
     # A throttle may have status 400, 429 or 503, so the code is checked first.
     if code in _THROTTLED or refusal.metadata.status == 429:
-        return Throttled(call, code, f"{said}; wait, or request a higher limit for the account")
+        return Throttled(call, code, f"{said}; wait, or {RAISE_LIMIT}")
     if refusal.metadata.status >= 500 or code in _FAULTS:
         return ServerFault(call, code, f"{said}; it may have been carried out, so check the present state")
     if code in _DENIED:

@@ -13,13 +13,13 @@ from ..domain.findings import Prediction
 from ..domain.incident import ClockKind, Incident
 from ..domain.ports import Environment, NoHindsight, NotConfigured, SourceUnavailable
 from ..domain.scores import Scores
-from ..domain.telemetry import Change, Gap, Incomplete, LogRecord, MetricSeries, Span, Topology, Window
+from ..domain.telemetry import RAISE_LIMIT, Change, Gap, Incomplete, LogRecord, MetricSeries, Span, Topology, Window
 from ..telemetry.ttl_cache import TtlCache
 from ..telemetry.unconfigured import NoTelemetry
 
 T = TypeVar("T")
 
-_THROTTLED = re.compile(r"\b429\b|request a higher limit")
+_THROTTLED = re.compile(rf"\b429\b|{RAISE_LIMIT}")
 """Matches the error messages that telemetry sources return when they throttle requests."""
 
 

@@ -15,6 +15,7 @@ from .record import Comparison, IncidentRecord
 from .texts import wording as text
 
 StartBasis = Literal["fault", "metrics", "alert"]
+TimeLabel = Literal["Started", "Detected", "Acknowledged", "Recovered", "Resolved", "Handed over"]
 
 START_KINDS: tuple[EventKind, ...] = ("impact.assessed", "impact.compared")
 """The kinds of event that determine an incident's start. These events are enough to compute its start and duration."""
@@ -37,7 +38,7 @@ _STARTS: dict[StartBasis, str] = {
 class NamedTime(NamedTuple):
     """A time with a label, such as `Detected`, and a description, such as `the incident was opened`."""
 
-    label: str
+    label: TimeLabel
     at: datetime
     meaning: str
 
@@ -104,7 +105,7 @@ class IncidentTimes(Value):
     def moments(self) -> tuple[NamedTime, ...]:
         """Return the incident's known times, oldest first."""
         recovery = "customers were no longer affected" if self.practice else "the last alert stopped firing"
-        named = (
+        named: tuple[tuple[TimeLabel, datetime | None, str], ...] = (
             ("Started", self.started_at, _STARTS[self.start_basis]),
             ("Detected", self.detected_at, "the incident was opened"),
             ("Acknowledged", self.acknowledged_at, "a person responded"),

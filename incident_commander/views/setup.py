@@ -13,7 +13,6 @@ from ..onboarding.checks import NO_POLICY, source_rows
 from ..onboarding.corrections import unconfirmed
 from ..onboarding.origins import origin_of
 from ..paging.health import NAME as NOTIFICATIONS
-from ..telemetry.source import NOT_ASKED
 from .on_call.overview import service_of
 from .operations import Operations
 
@@ -145,7 +144,7 @@ def _of_sources(rows: Sequence[HealthRow], otherwise: str) -> Step:
     if failing := [row.name for row in rows if row.state != "ok"]:
         return Step(state="problem", status=f"There is a problem with {', '.join(failing)}.", rows=tuple(rows))
     names = ", ".join(row.name for row in rows)
-    if any(row.detail == as_sentence(NOT_ASKED) for row in rows):
+    if any(row.unproven == "untested" for row in rows):
         return Step(status=f"Connecting to {names}…")
     return Step(state="done", status=f"Connected to {names}.", rows=tuple(rows))
 

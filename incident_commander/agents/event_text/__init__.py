@@ -12,11 +12,11 @@ from ...domain.plan import Plan
 from ...domain.texts.stored_reasons import reason_of
 from .base import EventText, Tone, capitalised, text_field
 from .decisions import about_action, about_vote
-from .incidents import about_incident, closing_of
+from .incidents import about_incident, closing_of, is_closure
 from .installation import about_installation
 from .investigation import about_investigation, about_learning
 
-__all__ = ["EventText", "Tone", "closing_of", "event_text"]
+__all__ = ["EventText", "Tone", "closing_of", "event_text", "is_closure"]
 
 _TEMPLATES = load_toml(Path(__file__).with_name("templates.toml"), RootModel[dict[EventKind, EventText]]).root
 

@@ -50,6 +50,11 @@ def closing_of(event: Event) -> Closing | None:
     return Closing(event.actor, text_field(event.payload, "closure"), why.comment)
 
 
+def is_closure(event: Event) -> bool:
+    """Return whether a change of status closes an incident without a fix."""
+    return event.payload["to"] == "closed" and event.payload.get("closure") != "fixed_by_hand"
+
+
 def about_incident(event: Event) -> EventText | None:
     """Describe an event about an incident's state, alerts or reports. Return None for any other event."""
     payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")

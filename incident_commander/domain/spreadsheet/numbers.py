@@ -19,6 +19,10 @@ _WITH_MARK = {
 }
 
 
+class AmbiguousNumber(ValueError):
+    """A separator in a number could be a decimal mark or a thousands separator."""
+
+
 class Quantity(NamedTuple):
     """A number, and the unit written next to it: a currency such as `USD`, `%`, or nothing."""
 
@@ -44,7 +48,8 @@ def quantity(text: str, marks: frozenset[str]) -> Quantity:
     if len(values) > 1:
         if len(marks) != 1:
             low, high = sorted(values)
-            raise ValueError(f"can mean {low} or {high}; write it without a thousands separator, or with 4 decimals")
+            advice = "write it without a thousands separator, or with 4 decimals"
+            raise AmbiguousNumber(f"can mean {low} or {high}; {advice}")
         values = {readings[mark] for mark in marks}
     value = Decimal(f"{values.pop()}{found['exponent'] or ''}")
     negative = "-" in (found["sign"], found["inner_sign"], found["last_sign"])

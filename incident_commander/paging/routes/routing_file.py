@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Annotated, Self
 
 from pydantic import BeforeValidator, Field, ValidationError, model_validator
+from pydantic_core import PydanticCustomError
 
 from ...domain.alert import Severity
 from ...domain.base import Value
@@ -194,15 +195,15 @@ class RoutingFile(Value):
         known = (*self.people, *self.channels, *self.schedules)
         twice = next((name for name in known if known.count(name) > 1), None)
         if twice is not None:
-            raise ValueError(f"{twice!r} is used twice; give each person, channel and schedule its own name")
+            raise _bad_name(twice, f"{twice!r} is used twice; give each person, channel and schedule its own name")
         accounts = [each.account for each in self.people.values() if each.account]
         if shared := next((name for name in accounts if accounts.count(name) > 1), None):
-            raise ValueError(f"{shared!r} is the account of two people; link each account to one person")
+            raise _bad_name(shared, f"{shared!r} is the account of two people; link each account to one person")
         check_people(self.schedules, self.people)
         for route in self.routes:
             for name in (*route.notify, *route.then):
                 if name not in known:
-                    raise ValueError(f"a route notifies {name!r}, which is not in this file{nearest(name, known)}")
+                    raise _bad_name(name, f"a route notifies {name!r}, which is not in this file{nearest(name, known)}")
         if not self.routes[-1].is_for_all:
             raise ValueError(
                 "the last route has conditions, so nobody would be notified of other incidents; "
@@ -222,17 +223,17 @@ def load_routing(path: Path) -> RoutingFile:
         return RoutingFile.model_validate(file.content)
     except ValidationError as error:
         location, said = explained(error, RoutingFile, file.content)
-        line = layer_line(file.text, location) or line_of(file.text, location) or _line_with(file.text, said)
+        line = layer_line(file.text, location) or line_of(file.text, location) or _line_with(file.text, error)
         raise file.mistake(location, said, line) from None
 
 
-def _line_with(text: str, said: str) -> int:
-    """Return the number of the first line that contains the name quoted in an error message.
+def _bad_name(name: str, message: str) -> PydanticCustomError:
+    return PydanticCustomError("name", "{text}", {"name": name, "text": message})
 
-    If the message quotes no name, return the line on which the last route begins.
-    """
+
+def _line_with(text: str, error: ValidationError) -> int:
+    """Return the first line with the name that an error is about, or else the line on which the last route begins."""
     lines = text.splitlines()
-    quoted = said.split("'")[1] if said.startswith(("a route notifies '", "'")) else ""
-    if quoted:
-        return next((number for number, line in enumerate(lines, 1) if f'"{quoted}"' in line or quoted in line), 1)
+    if name := error.errors()[0].get("ctx", {}).get("name"):
+        return next((number for number, line in enumerate(lines, 1) if name in line), 1)
     return max((number for number, line in enumerate(lines, 1) if line.lstrip().startswith("[[routes]]")), default=1)

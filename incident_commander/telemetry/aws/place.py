@@ -21,7 +21,7 @@ from ...aws import (
 )
 from ...domain.breaker import Breaker, BreakerOpen
 from ...domain.permission import Where
-from ...domain.telemetry import Gap, Signal
+from ...domain.telemetry import RAISE_LIMIT, Gap, Signal
 
 A = TypeVar("A", bound=BaseModel)
 
@@ -181,7 +181,7 @@ class Place:
         if isinstance(error, NoCredentials):
             return "provide AWS credentials through the environment, a profile or a role"
         if isinstance(error, Throttled):
-            return "read fewer accounts and regions, or request a higher limit for the account"
+            return f"read fewer accounts and regions, or {RAISE_LIMIT}"
         if isinstance(error, Unreachable | NoAnswer | ServerFault | BadAnswer):
             return "check the network, the service's status and AWS_ENDPOINT_URL"
         return "check the resource named in the error"

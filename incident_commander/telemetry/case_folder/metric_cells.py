@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, tzinfo
 
-from ...domain.spreadsheet.numbers import decimal_marks, quantity
+from ...domain.spreadsheet.numbers import AmbiguousNumber, decimal_marks, quantity
 from ...domain.spreadsheet.times import ROUNDED, moment
 from .fields import number, seconds, shown
 
@@ -50,7 +50,7 @@ class Notation:
         try:
             found = quantity(cell, frozenset(self.mark))
         except ValueError as error:
-            cause = error if str(error).startswith("can mean") else "is not a finite number"
+            cause = error if isinstance(error, AmbiguousNumber) else "is not a finite number"
             raise ValueError(f"value {shown(cell)} {cause}") from None
         if found.unit:
             raise ValueError(f"value {shown(cell)} has a unit; write the number alone")

@@ -2,7 +2,7 @@
 
 import reflex as rx
 
-from ...backtest.wording import Headline
+from ...backtest.wording import NOT_KNOWN, Headline
 from ...views.backtest import EpisodeRow
 from ..components.badges import chip, source_note
 from ..components.operator import choice, control_form, field, for_operators, hidden, outcome, reason, submit, text_area
@@ -55,7 +55,7 @@ def _figures(title: str, *about: rx.Component) -> rx.Component:
 def _figure(figure: Headline) -> rx.Component:
     return rx.el.div(
         rx.el.dt(figure.name),
-        rx.el.dd(figure.value, class_name="figure-value", data_known=figure.value != "not known"),
+        rx.el.dd(figure.value, class_name="figure-value", data_known=figure.value != NOT_KNOWN),
         rx.el.dd(figure.note, class_name="figure-note"),
     )
 
