@@ -3,8 +3,12 @@
 import re
 from collections.abc import Sequence
 
+from ..analysis.anomalies.metric_kinds import words_in
+from ..analysis.meaning import measure_of
+from ..domain.alert import Alert
 from ..domain.risk import Risk, RiskKind
 from ..store import Unit
+from ..telemetry.prometheus.expressions import metrics_in
 
 _ALERT_NAMES: dict[RiskKind, str] = {
     "disk": "disk|filesystem|volume|storage",
@@ -31,8 +35,16 @@ async def covered(unit: Unit, risks: Sequence[Risk]) -> set[str]:
         own = [each for each in risks if services & {each.service, *(each.defect.affected if each.defect else ())}]
         alerts = await unit.alerts.of_incident(incident.id) if own else ()
         for risk in own:
-            pattern = _ALERT_NAMES.get(risk.kind, re.escape(risk.metric))
-            names = (each.name for each in alerts if each.service == risk.service)
-            if risk.defect or any(re.search(pattern, name, re.IGNORECASE) for name in names):
+            if risk.defect or any(_is_about(each, risk) for each in alerts if each.service == risk.service):
                 found.add(risk.id)
     return found
+
+
+def _is_about(alert: Alert, risk: Risk) -> bool:
+    """Compare the alert's metrics with the risk's resource. If they show no resource, use the alert's name."""
+    metrics = (alert.labels["metric"],) if "metric" in alert.labels else metrics_in(alert.generator_url)
+    if not {*map(words_in, metrics)}.isdisjoint(map(words_in, risk.metric.split(" - "))):
+        return True
+    if measures := [each for each in map(measure_of, metrics) if each.risk_kind]:
+        return any(each.risk_kind == risk.kind and each.kind in ("usage", "limit") for each in measures)
+    return bool(re.search(_ALERT_NAMES.get(risk.kind, re.escape(risk.metric)), alert.name, re.IGNORECASE))

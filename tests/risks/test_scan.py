@@ -3,6 +3,7 @@ from dataclasses import replace
 from datetime import timedelta
 from decimal import Decimal
 from unittest.mock import AsyncMock
+from urllib.parse import urlencode
 
 import numpy as np
 import pytest
@@ -75,11 +76,26 @@ async def test_a_defect_needs_two_sightings_and_is_never_counted(site):
     assert len(await site.events("risk.found")) == 1
 
 
-@pytest.mark.parametrize(("alert", "listed"), [("DiskAlmostFull", 0), ("HighLatency", 1)])
-async def test_an_incident_about_the_same_resource_covers_its_risk(site, alert, listed):
+@pytest.mark.parametrize(
+    ("alert", "labels", "query", "listed"),
+    [
+        ("DiskAlmostFull", {}, "", 0),
+        ("HighLatency", {}, "", 1),
+        ("DiskAlmostFull", {}, "not (PromQL", 0),
+        ("DiskAlmostFull", {}, "orders:worry > 1", 0),
+        ("Rule17", {}, "node_filesystem_avail_bytes / node_filesystem_size_bytes < 0.1", 0),
+        ("Rule17", {}, "kubelet_volume_stats_available_bytes < 1e9", 0),
+        ("orders-alarm", {"metric": "FreeStorageSpace"}, "", 0),
+        ("DiskSlow", {}, "rate(node_disk_read_time_seconds_total[5m]) > 0.5", 1),
+        ("StorageNodeBusy", {}, "process_resident_memory_bytes > 1e9", 1),
+        ("FilesystemOutOfFiles", {}, "node_filesystem_files_free < 100 and node_filesystem_readonly == 0", 1),
+    ],
+)
+async def test_an_incident_about_the_same_resource_covers_its_risk(site, alert, labels, query, listed):
     firing = Alert(
-        fingerprint="f", name=alert, service="orders", severity="high", status="firing", labels={}, annotations={},
+        fingerprint="f", name=alert, service="orders", severity="high", status="firing", labels=labels, annotations={},
         source="alertmanager", starts_at=START, ends_at=None, received_at=START,
+        generator_url=f"/graph?{urlencode({'g0.expr': query})}",
     )  # fmt: skip
     await Intake(site.database, Worlds(), AsyncMock()).accept([firing])
     assert len(await site.scan(0)) == listed

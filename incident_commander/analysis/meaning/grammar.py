@@ -11,6 +11,7 @@ from pydantic import model_validator
 
 from ...domain.base import Value
 from ...domain.files.toml import load_toml
+from ...domain.risk import RiskKind
 from ..anomalies.metric_kinds import words_in
 
 MeasureKind = Literal[
@@ -20,6 +21,7 @@ MeasureKind = Literal[
 _TYPES = {"counter": "counter", "gauge": "gauge", "histogram": "distribution", "summary": "distribution"}
 _DERIVED = ("failed", "spare", "queued", "summary")
 _RESOURCES = ("cpu", "files", "threads", "connections", "memory", "disk")
+_RISKS: dict[str, RiskKind] = {"disk": "disk", "memory": "memory", "files": "descriptors", "connections": "connections"}
 _OUTBOUND_LABELS = (
     "peer_service",
     "net_peer_name",
@@ -79,6 +81,12 @@ class Measure:
     def resource(self) -> str:
         """The resource that the name refers to, such as `memory` or `connections`, or an empty string."""
         return next((each for each in _RESOURCES if each in self.tags), "")
+
+    @property
+    def risk_kind(self) -> RiskKind | None:
+        """The kind of risk if that resource runs out, or None if it is not a resource that is forecast."""
+        counts_files = "bytes" not in self.tags and not {"files", "inodes"}.isdisjoint(self.words)
+        return "inodes" if self.resource == "disk" and counts_files else _RISKS.get(self.resource)
 
     def without(self, *groups: str) -> frozenset[str]:
         """Return the words of the name in the singular, except those of the given groups."""

@@ -6,6 +6,7 @@ Always serialise expressions with `prettify`, because `str` does not escape quot
 import json
 import re
 from datetime import timedelta
+from functools import lru_cache
 from urllib.parse import parse_qs
 
 import promql_parser as promql
@@ -76,6 +77,16 @@ def expression_in(generator_url: str) -> str:
         return str(json.loads(found[1])) if found else ""
     except json.JSONDecodeError:
         return found[1] if found else ""  # it is then refused as not being PromQL
+
+
+@lru_cache(maxsize=1024)
+def metrics_in(generator_url: str) -> tuple[str, ...]:
+    """Return the metrics that the expression in an alert's link reads. The result is empty if there is no valid one."""
+    try:
+        expression = parsed(expression_in(generator_url), LONGEST_OUTSIDE, MOST_OPERATORS_OUTSIDE)
+    except Refused:
+        return ()
+    return tuple(filter(None, map(name_of, selectors_of(expression))))
 
 
 def parts_of(expression: promql.Expr) -> list[promql.Expr]:

@@ -11,7 +11,6 @@ from .queries import Queries
 from .readings import MetricDefinition, selected_names
 from .survey import prefix_of
 
-_KINDS: dict[str, RiskKind] = {"disk": "disk", "memory": "memory", "files": "descriptors", "connections": "connections"}
 _HARMLESS = frozenset(("swap", "huge", "hugepages", "virtual", "vmalloc", "rate"))  # these may reach their limit
 _PARTS = "sum without (id,image,pool,conn_type,jvm_memory_pool_name)"  # such as the generations of a heap
 
@@ -87,12 +86,10 @@ def _with_limits(gauges: Mapping[str, Measure]) -> Iterator[Resource]:
             pairs[size] = name
     for limit, name in pairs.items():
         measure, is_bytes = gauges[name], "bytes" in gauges[name].tags
-        kind = _KINDS.get(measure.resource or ("memory" if is_bytes else ""), "other")
+        kind = measure.risk_kind or ("memory" if is_bytes and not measure.resource else "other")
         is_soft = "heap" in measure.words and "ceiling" not in gauges[limit].tags  # a heap's total size grows with it
         if is_soft or _HARMLESS.intersection(measure.words) or measure.tags.isdisjoint(("used", "idle", "bytes")):
             continue
-        if kind == "disk" and not is_bytes and not {"files", "inodes"}.isdisjoint(measure.words):
-            kind = "inodes"
         stores = program(program_named(prefix_of(name))).kind == "cache" and kind == "memory"
         is_cache = stores or not {"cache", "cached", "buffer"}.isdisjoint(measure.words)
         terms = (limit, name) if "idle" in measure.tags else (name,)
