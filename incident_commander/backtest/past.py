@@ -2,7 +2,7 @@
 
 import asyncio
 import re
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -13,7 +13,18 @@ from ..domain.findings import Prediction
 from ..domain.incident import ClockKind, Incident
 from ..domain.ports import Environment, NoHindsight, NotConfigured, SourceUnavailable
 from ..domain.scores import Scores
-from ..domain.telemetry import RAISE_LIMIT, Change, Gap, Incomplete, LogRecord, MetricSeries, Span, Topology, Window
+from ..domain.telemetry import (
+    RAISE_LIMIT,
+    Change,
+    Gap,
+    LogRecord,
+    MetricSeries,
+    Span,
+    Topology,
+    Window,
+    gaps_of,
+    with_gaps_of,
+)
 from ..telemetry.ttl_cache import TtlCache
 from ..telemetry.unconfigured import NoTelemetry
 
@@ -50,7 +61,7 @@ class Patience:
                 if (throttled := _throttled(error.gaps)) is None:
                     raise
             else:
-                if (throttled := _throttled(found.gaps if isinstance(found, Incomplete | Topology) else ())) is None:
+                if (throttled := _throttled(gaps_of(found))) is None:
                     await asyncio.sleep(self.pause_seconds)
                     return found
         raise Stopped(f"a source keeps refusing requests: {throttled.reason if throttled else ''}; try again later")
@@ -126,17 +137,17 @@ class Past:
         now = self.clock.moment.timestamp()
         cut = ((each, each.timestamps <= now) for each in found)
         series = (replace(s, timestamps=s.timestamps[seen], values=s.values[seen]) for s, seen in cut if seen.any())
-        return _with_gaps(found, series)
+        return with_gaps_of(found, series)
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return the log records up to the clock's time."""
         found = await self._read(self._logs, self._present.logs.logs, window)
-        return _with_gaps(found, (each for each in found if each.at <= self.clock.moment))
+        return with_gaps_of(found, (each for each in found if each.at <= self.clock.moment))
 
     async def traces(self, window: Window) -> tuple[Span, ...]:
         """Return the spans that had ended by the clock's time."""
         found, now = await self._read(self._traces, self._present.traces.traces, window), self.clock.moment
-        return _with_gaps(found, (s for s in found if s.start + timedelta(milliseconds=s.duration_ms) <= now))
+        return with_gaps_of(found, (s for s in found if s.start + timedelta(milliseconds=s.duration_ms) <= now))
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
         """Return the changes up to the clock's time.
@@ -144,7 +155,7 @@ class Past:
         Their failure status is removed, because it may have been set after that time.
         """
         found = await self._read(self._changes, self._present.changes.changes, window)
-        return _with_gaps(found, (each.updated({"failure": ""}) for each in found if each.at <= self.clock.moment))
+        return with_gaps_of(found, (each.updated({"failure": ""}) for each in found if each.at <= self.clock.moment))
 
     async def topology(self) -> Topology:
         """Return the current topology, because the sources do not store earlier ones."""
@@ -154,10 +165,6 @@ class Past:
         end = min(window.end, self.clock.moment)
         cut = Window(start=min(window.start, end), end=end)
         return await cache.get(cut, partial(self._patience.read, partial(ask, cut)))
-
-
-def _with_gaps(found: tuple[T, ...], kept: Iterable[T]) -> tuple[T, ...]:
-    return Incomplete(kept, found.gaps) if isinstance(found, Incomplete) else tuple(kept)
 
 
 def _throttled(gaps: Sequence[Gap]) -> Gap | None:

@@ -9,7 +9,7 @@ workflow records the failure as a gap. A partial result is returned as Incomplet
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Protocol, runtime_checkable
+from typing import Protocol, TypeVar, runtime_checkable
 
 from .account import AccountState
 from .alert import Alert
@@ -39,8 +39,11 @@ from .telemetry import (
     Suspect,
     Topology,
     Window,
+    gaps_of,
 )
 from .traits import LIVE, Traits
+
+T = TypeVar("T")
 
 
 class SourceUnavailable(Exception):
@@ -53,6 +56,17 @@ class SourceUnavailable(Exception):
         super().__init__(gap.reason)
         self.gap = gap
         self.gaps = (gap, *more)
+
+
+async def read_or(gaps: list[Gap], reading: Awaitable[T], otherwise: T) -> T:
+    """Return a source's result, or `otherwise` if the source is unavailable. Any gaps are appended to `gaps`."""
+    try:
+        found = await reading
+    except SourceUnavailable as error:
+        gaps.extend(error.gaps)
+        return otherwise
+    gaps.extend(gaps_of(found))
+    return found
 
 
 class NotConfigured(SourceUnavailable):

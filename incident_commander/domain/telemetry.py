@@ -327,6 +327,16 @@ class Incomplete(tuple[T, ...]):
         return found
 
 
+def gaps_of(found: object) -> tuple[Gap, ...]:
+    """Return the gaps of a source's result. A complete result has none."""
+    return found.gaps if isinstance(found, Incomplete | Topology) else ()
+
+
+def with_gaps_of(read: object, items: Iterable[T]) -> tuple[T, ...]:
+    """Return items that were derived from a source's result, together with any gaps of that result."""
+    return Incomplete(items, read.gaps) if isinstance(read, Incomplete) else tuple(items)
+
+
 @dataclass(frozen=True, slots=True)
 class Suspect:
     """A suspected service for which all series should be read.

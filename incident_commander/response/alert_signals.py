@@ -5,7 +5,7 @@ from datetime import datetime
 
 from ..domain.alert import Alert
 from ..domain.ports import AlertRulesPort, SourceUnavailable
-from ..domain.telemetry import AlertSignal, Gap, Incomplete, MetricSeries, Window
+from ..domain.telemetry import AlertSignal, Gap, Incomplete, MetricSeries, Window, gaps_of
 
 MOST_ALERTS = 50
 """The maximum number of alerts that a diagnosis reads. In an alert storm, later alerts add little information."""
@@ -29,7 +29,7 @@ async def alert_signals(
         except SourceUnavailable as error:
             gaps.extend(error.gaps)
             continue
-        gaps.extend(read.gaps if isinstance(read, Incomplete) else ())
+        gaps.extend(gaps_of(read))
         found.update((number, signal) for number, signal in zip(unread, read, strict=True) if signal is not None)
     return Incomplete((found.get(number) or AlertSignal.of(alert) for number, alert in enumerate(alerts)), gaps)
 

@@ -1,19 +1,19 @@
 """Reads all telemetry of an environment at once, and reports anything that cannot be read as a gap."""
 
 import asyncio
-from collections.abc import Awaitable, Sequence
+from collections.abc import Sequence
 from datetime import datetime, timedelta
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from ..domain.alert import Alert
 from ..domain.base import ServiceName
 from ..domain.findings import Impact
 from ..domain.incident import Incident
-from ..domain.ports import Environment, SourceUnavailable
+from ..domain.ports import Environment, read_or
 from ..domain.provenance import Provenance
 from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
-from ..domain.telemetry import Gap, Incomplete, Observations, Signal, Topology, Window
+from ..domain.telemetry import Gap, Observations, Signal, Topology, Window
 from ..ingest.aws_resources import under_resource_names
 from ..ingest.stages import changes_for
 from ..telemetry.topology.logged_calls import with_logged_calls
@@ -40,8 +40,6 @@ Later data says little about the cause, and including it would lower the resolut
 
 NO_TELEMETRY = "No metrics are connected, so the agents did not vote on a fix."
 """The status reason of an incident that was escalated to a person without a vote."""
-
-T = TypeVar("T")
 
 
 def has_telemetry(environment: Environment) -> bool:
@@ -95,35 +93,26 @@ async def observe(
     environment = await for_alerts(environment, alerts)
     window = Window(start=began_at - LOOKBACK, end=min(now, began_at + LONGEST_WAVE))
     gaps: list[Gap] = []
-
-    async def read(answer: Awaitable[T], otherwise: T) -> T:
-        try:
-            found = await answer
-        except SourceUnavailable as error:
-            gaps.extend(error.gaps)
-            return otherwise
-        if isinstance(found, Incomplete | Topology):
-            gaps.extend(found.gaps)
-        return found
-
     recent = Window(start=max(window.start, now - timedelta(minutes=5)), end=now)
     telemetry = asyncio.gather(
-        read(environment.metrics.metrics(window), ()),
-        read(environment.logs.logs(window), ()),
-        read(environment.traces.traces(window), ()),
-        read(environment.changes.changes(window), ()),
-        read(environment.topology.topology(), Topology()),
-        read(environment.impact.impact(recent), None),
+        read_or(gaps, environment.metrics.metrics(window), ()),
+        read_or(gaps, environment.logs.logs(window), ()),
+        read_or(gaps, environment.traces.traces(window), ()),
+        read_or(gaps, environment.changes.changes(window), ()),
+        read_or(gaps, environment.topology.topology(), Topology()),
+        read_or(gaps, environment.impact.impact(recent), None),
     )
     (metrics, logs, traces, changes, topology, impact), states = await asyncio.gather(
-        telemetry, asyncio.gather(*(read(each.cluster(), ()) for each in environment.clusters))
+        telemetry, asyncio.gather(*(read_or(gaps, each.cluster(), ()) for each in environment.clusters))
     )
     alerts, changes = under_resource_names(alerts, topology), changes_for(alerts, changes)
     clusters = tuple(state for found in states for state in found)
     services = services_to_read(firing_at(alerts, now) or alerts, topology) if environment.accounts else []
     signals, in_accounts = await asyncio.gather(
-        read(alert_signals(environment.rules, firing_at(alerts, now), window, metrics), ()),
-        asyncio.gather(*(read(each.resources(services, window), ()) for each in environment.accounts if services)),
+        read_or(gaps, alert_signals(environment.rules, firing_at(alerts, now), window, metrics), ()),
+        asyncio.gather(
+            *(read_or(gaps, each.resources(services, window), ()) for each in environment.accounts if services)
+        ),
     )
     accounts = tuple(state for found in in_accounts for state in found)
     changes = with_content(changes, accounts, window)

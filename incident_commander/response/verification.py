@@ -5,21 +5,18 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import TypeVar
 
 from ..agents import verification
 from ..domain.cluster import ClusterState
 from ..domain.event import AgentRun
 from ..domain.plan import Check, CheckOutcome, Plan, Receipt
-from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Gap, Incomplete, MetricSeries, Window
+from ..domain.ports import read_or
+from ..domain.telemetry import Gap, MetricSeries, Window
 from ..domain.texts.wording import as_sentence, check_subject
 from .alert_signals import signal_again
 from .observe import LOOKBACK
 from .risk_checks import judge_risk
 from .stage_context import StageContext
-
-T = TypeVar("T")
 
 POLL = timedelta(seconds=15)
 """How often metrics and clusters are read, on the incident's clock. This matches the usual scrape interval."""
@@ -151,24 +148,15 @@ async def _read(
     """Return the series and clusters for the checks, and the reason if a source returned incomplete data."""
     found: tuple[MetricSeries, ...] = ()
     clusters: tuple[ClusterState, ...] = ()
-    gaps: tuple[Gap, ...] = ()
+    gaps: list[Gap] = []
     if not all(check.workload for check in checks):
-        found, gaps = await _answer(context.environment.metrics.metrics(window))
+        found = await read_or(gaps, context.environment.metrics.metrics(window), ())
     for port in context.environment.clusters if any(check.workload for check in checks) else ():
-        states, missing = await _answer(port.cluster())
-        clusters, gaps = (*clusters, *states), (*gaps, *missing)
+        clusters += await read_or(gaps, port.cluster(), ())
     for key in (check.alert for check in checks if check.alert):
         read = await signal_again(context.environment.rules, await context.alerts(), key, window, found)
         # If the server no longer lists the rule, the signal comes from the alert's link, which must verify nothing.
         found = (*found, *(each.series for each in read if each.is_trusted and each.series is not None))
-        gaps = (*gaps, *read.gaps)
+        gaps += read.gaps
     context.gaps = tuple(dict.fromkeys((*context.gaps, *gaps)))
     return found, clusters, "; ".join(f"{gap.reason}; {gap.remedy}" for gap in gaps)
-
-
-async def _answer(asked: Awaitable[tuple[T, ...]]) -> tuple[tuple[T, ...], tuple[Gap, ...]]:
-    try:
-        found = await asked
-    except SourceUnavailable as error:
-        return (), error.gaps
-    return found, found.gaps if isinstance(found, Incomplete) else ()

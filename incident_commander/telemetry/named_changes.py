@@ -4,7 +4,7 @@ from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
 from ..domain.ports import ChangesPort
-from ..domain.telemetry import Change, Incomplete, Window
+from ..domain.telemetry import Change, Window, with_gaps_of
 
 if TYPE_CHECKING:
     from .aws import AwsSource
@@ -27,7 +27,7 @@ class NamedChanges:
             return read
         known = [await each.names() for each in self._accounts]
         named = (_named(each, known) for each in read if each.account not in self._skipped)
-        return Incomplete(named, read.gaps) if isinstance(read, Incomplete) else tuple(named)
+        return with_gaps_of(read, named)
 
 
 def _named(change: Change, known: Sequence["Names"]) -> Change:

@@ -3,17 +3,17 @@
 import asyncio
 import time
 from collections import Counter
-from collections.abc import Awaitable, Sequence
+from collections.abc import Sequence
 from datetime import timedelta
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from ..analysis.account.defects import causes_in
 from ..analysis.account.view import Account
 from ..analysis.cluster.finding import LATENT
 from ..domain.base import UtcDatetime, Value, utc_now
 from ..domain.findings import Defect
-from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Gap, Incomplete, Topology, Window
+from ..domain.ports import SourceUnavailable, read_or
+from ..domain.telemetry import Gap, Topology, Window
 from ..domain.texts.wording import listed
 from ..response.account_state import with_content
 from .cluster_text import report_text
@@ -23,8 +23,6 @@ if TYPE_CHECKING:
 
 _PERIOD = timedelta(hours=1)
 """How far back in time the logs, metrics and changes are read."""
-
-T = TypeVar("T")
 
 
 class CheckedAccount(Value):
@@ -94,21 +92,12 @@ def account_text(report: AccountReport) -> str:
 
 
 async def _read(source: "AwsSource", gaps: list[Gap]) -> list[Account]:
-    async def read(answer: Awaitable[T], otherwise: T) -> T:
-        try:
-            found = await answer
-        except SourceUnavailable as error:
-            gaps.extend(error.gaps)
-            return otherwise
-        gaps.extend(found.gaps if isinstance(found, Incomplete | Topology) else ())
-        return found
-
     window = Window(start=(now := utc_now()) - _PERIOD, end=now)
     states, logs, changes, topology = await asyncio.gather(
-        read(source.resources(None, window), ()),
-        read(source.logs(window), ()),
-        read(source.changes(window), ()),
-        read(source.topology(), Topology()),
+        read_or(gaps, source.resources(None, window), ()),
+        read_or(gaps, source.logs(window), ()),
+        read_or(gaps, source.changes(window), ()),
+        read_or(gaps, source.topology(), Topology()),
     )
     callees = {name: frozenset(topology.callees(name)) for name in {caller for caller, _ in topology.calls}}
     return [Account(state, logs, with_content(changes, states, window), callees) for state in states]

@@ -12,7 +12,7 @@ from ..domain.base import UtcDatetime, Value
 from ..domain.cluster import KINDS, ClusterState, Workload
 from ..domain.findings import Defect
 from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Gap, Incomplete, LogRecord, Window
+from ..domain.telemetry import Gap, LogRecord, Window, gaps_of
 from ..domain.texts.wording import counted
 from ..kube.client import Kube
 from ..kube.clusters_file import Cluster
@@ -84,8 +84,7 @@ def check_cluster(name: str, cluster: Cluster) -> ClusterReport:
 
     begun = time.perf_counter()
     states, logs = asyncio.run(read())
-    gaps = [gap for each in (states, logs) if isinstance(each, Incomplete) for gap in each.gaps]
-    return _report(states, logs, (*gaps, *_empty(states, cluster.namespaces)), begun)
+    return _report(states, logs, (*gaps_of(states), *gaps_of(logs), *_empty(states, cluster.namespaces)), begun)
 
 
 def _report(

@@ -18,7 +18,6 @@ from ...domain.telemetry import (
     Change,
     Details,
     Gap,
-    Incomplete,
     LogRecord,
     MetricSeries,
     Signal,
@@ -26,6 +25,7 @@ from ...domain.telemetry import (
     Suspect,
     Topology,
     Window,
+    gaps_of,
 )
 from ..merging import MergedLogs
 from ..source import LastSeen, SourceState, State
@@ -215,7 +215,7 @@ class AwsSource(AwsScan):
         except SourceUnavailable as error:
             self._note(signal, error.gaps)
             raise
-        self._note(signal, found.gaps if isinstance(found, Incomplete | Topology) else ())
+        self._note(signal, gaps_of(found))
         return found
 
     def _note(self, signal: Signal, gaps: Sequence[Gap]) -> None:

@@ -11,7 +11,7 @@ from typing import TypeVar
 from ...domain.breaker import Breaker
 from ...domain.ports import SourceUnavailable
 from ...domain.risk import Capacities, Capacity
-from ...domain.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal, Window
+from ...domain.telemetry import Gap, Incomplete, LogRecord, MetricSeries, Signal, Window, gaps_of
 from ...domain.texts.wording import counted
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, ApiError, checked_secret, checked_url
@@ -134,7 +134,7 @@ class DatadogSource(HttpSource):
             self._down.add(signal)
             self._note(signal, error.gaps)
             raise
-        self._note(signal, found.gaps if isinstance(found, Incomplete) else ())
+        self._note(signal, gaps_of(found))
         return found
 
     def _note(self, signal: Signal, gaps: Sequence[Gap]) -> None:

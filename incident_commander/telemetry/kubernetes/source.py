@@ -11,7 +11,7 @@ from ...analysis.cluster.view import Cluster
 from ...domain.cluster import KINDS, ClusterState, Object
 from ...domain.ports import SourceUnavailable
 from ...domain.risk import Capacities, Capacity
-from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, Signal, Topology, Window
+from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, Signal, Topology, Window, gaps_of
 from ...domain.texts.wording import counted, listed
 from ...kube.answers import Page
 from ...kube.client import Kube
@@ -114,7 +114,7 @@ class KubernetesSource:
         """Return the lasting defects. The checks compare objects with each other, so every scan reads all kinds."""
         (state,) = states = await self.cluster()
         defects = await asyncio.to_thread(lambda: lasting(causes_in(Cluster(state, ())), state.at))
-        gaps = states.gaps if isinstance(states, Incomplete) else ()
+        gaps = gaps_of(states)
         return Capacities(defects=defects, queries=len(self._mirrors), gaps=gaps)
 
     async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from ...domain.alert import Alert
 from ...domain.discovery.draft import Address
-from ...domain.telemetry import AlertSignal, Gap, Incomplete, from_epoch
+from ...domain.telemetry import AlertSignal, Gap, Incomplete, from_epoch, gaps_of
 from ...domain.texts.wording import date_time
 from ..json_api import ApiError
 from .client import PrometheusClient, RangeSeries
@@ -35,7 +35,7 @@ async def with_probe_failures(
     """Add to the signal of each alert about a probe how that probe fails. This takes one query."""
     targets = [(alert.labels.get("job", ""), alert.labels.get("instance", "")) for alert in alerts]
     hosts = list(dict.fromkeys(Address.of(target[1]).host for target in targets if target in probes))[:MOST_PROBES]
-    gaps = signals.gaps if isinstance(signals, Incomplete) else ()
+    gaps = gaps_of(signals)
     if not hosts or grid.empty:
         return Incomplete(signals, gaps) if gaps else tuple(signals)
     # Other probes of the same host show whether it accepts connections.

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 from pydantic import SecretStr
 
 from ...domain.ports import ChangesPort
-from ...domain.telemetry import Change, Gap, Incomplete, Window
+from ...domain.telemetry import Change, Gap, Incomplete, Window, gaps_of
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
 from ..source import LastSeen, SourceMisconfigured, SourceState
@@ -125,7 +125,7 @@ class DeployDiffs:
             for each, deploys in read.missing.items()
         ]
         found = (_with_diff(each, read.diffs.get(id(each))) for each in changes)
-        known = changes.gaps if isinstance(changes, Incomplete) else ()
+        known = gaps_of(changes)
         return Incomplete(found, (*known, *gaps)) if known or gaps else tuple(found)
 
     def seen(self) -> SourceState:

@@ -11,13 +11,13 @@ from ...domain.ports import DetailsPort, Environment, NamesPort
 from ...domain.telemetry import (
     Change,
     Details,
-    Incomplete,
     LogRecord,
     MetricSeries,
     Span,
     Suspect,
     Topology,
     Window,
+    with_gaps_of,
 )
 from ..unconfigured import NoTelemetry
 
@@ -68,20 +68,20 @@ class _Renaming:
 
     async def metrics(self, window: Window) -> tuple[MetricSeries, ...]:
         read = await self._read.metrics.metrics(window)
-        return _like(read, under_service_names(read, await self._names.service_names()))
+        return with_gaps_of(read, under_service_names(read, await self._names.service_names()))
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         read = await self._read.logs.logs(window)
-        return _like(read, _renamed(read, _names(await self._names.service_names())))
+        return with_gaps_of(read, _renamed(read, _names(await self._names.service_names())))
 
     async def traces(self, window: Window) -> tuple[Span, ...]:
         read = await self._read.traces.traces(window)
-        return _like(read, _renamed(read, _names(await self._names.service_names())))
+        return with_gaps_of(read, _renamed(read, _names(await self._names.service_names())))
 
     async def changes(self, window: Window) -> tuple[Change, ...]:
         read, names = await self._read.changes.changes(window), _names(await self._names.service_names())
         renamed = (each.updated({"service": names.get((each.service or "").lower(), each.service)}) for each in read)
-        return Incomplete(renamed, read.gaps) if isinstance(read, Incomplete) else tuple(renamed)
+        return with_gaps_of(read, renamed)
 
 
 class _RenamingDetails:
@@ -108,7 +108,3 @@ def _renamed(read: Iterable[T], names: dict[str, ServiceName]) -> Iterable[T]:
     for each in read:
         name = names.get(each.service.lower(), each.service)
         yield each if name == each.service else replace(each, service=name)
-
-
-def _like(read: tuple[T, ...], kept: Iterable[T]) -> tuple[T, ...]:
-    return Incomplete(kept, read.gaps) if isinstance(read, Incomplete) else tuple(kept)
