@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
+from ..domain.ballot import Tally
 from ..domain.event import PAGER, Event, EventKind
 from ..domain.findings import Diagnosis
 from ..domain.reason_codes import coded_reason
@@ -96,9 +97,9 @@ def _words(event: Event, record: IncidentRecord) -> str:
         case "round.opened":
             is_again = payload["why"] == "renewed" and coded_reason(event.kind, payload).code != "after_closing"
             return "The agents investigated again" if is_again else ""
-        case "quorum.reached":
-            said = event_text(event, record.all_plans)
-            return f"{said.title.partition(',')[0]}: {said.detail}"
+        case "quorum.reached" if certificate := (tally := Tally.model_validate(payload)).certificate:
+            agreed = f"{len(tally.votes[certificate.plan_digest])} of {certificate.rule.n} agents agree"
+            return f"{agreed}: {event_text(event, record.all_plans).detail}"
         case "check.judged" if payload["met"]:
             return ""
         case "incident.edited" if event.actor == PAGER or payload["field"] != "severity":

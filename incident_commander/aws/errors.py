@@ -6,8 +6,7 @@ from botocore import exceptions  # type: ignore[import-untyped]
 from botocore.parsers import ResponseParserError  # type: ignore[import-untyped]
 from pydantic import BaseModel, Field, ValidationError
 
-from ..domain.ports import CallFailed
-from ..domain.telemetry import RAISE_LIMIT
+from ..domain.ports import RAISE_LIMIT, CallFailed
 from ..domain.texts.messages import first_mistake
 from .answers import MOST_OF_AN_ID
 

@@ -11,20 +11,9 @@ from typing import TypeVar
 from ..domain.base import RunId
 from ..domain.findings import Prediction
 from ..domain.incident import ClockKind, Incident
-from ..domain.ports import Environment, NoHindsight, NotConfigured, SourceUnavailable
+from ..domain.ports import RAISE_LIMIT, Environment, NoHindsight, NotConfigured, SourceUnavailable
 from ..domain.scores import Scores
-from ..domain.telemetry import (
-    RAISE_LIMIT,
-    Change,
-    Gap,
-    LogRecord,
-    MetricSeries,
-    Span,
-    Topology,
-    Window,
-    gaps_of,
-    with_gaps_of,
-)
+from ..domain.telemetry import Change, Gap, LogRecord, MetricSeries, Span, Topology, Window, gaps_of, with_gaps_of
 from ..telemetry.ttl_cache import TtlCache
 from ..telemetry.unconfigured import NoTelemetry
 

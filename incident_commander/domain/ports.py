@@ -45,6 +45,9 @@ from .traits import LIVE, Traits
 
 T = TypeVar("T")
 
+RAISE_LIMIT = "request a higher limit for the account"
+"""The advice that marks a gap or an error as caused by AWS throttling."""
+
 
 class SourceUnavailable(Exception):
     """Raised when a telemetry source cannot be read.

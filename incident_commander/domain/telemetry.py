@@ -303,10 +303,6 @@ class Firing(Value):
     end: UtcDatetime
 
 
-RAISE_LIMIT = "request a higher limit for the account"
-"""The advice that marks a gap or an error as caused by AWS throttling."""
-
-
 class Gap(Value):
     """A record of telemetry that could not be read, with the reason and the fix."""
 

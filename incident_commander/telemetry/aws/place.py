@@ -21,7 +21,8 @@ from ...aws import (
 )
 from ...domain.breaker import Breaker, BreakerOpen
 from ...domain.permission import Where
-from ...domain.telemetry import RAISE_LIMIT, Gap, Signal
+from ...domain.ports import RAISE_LIMIT
+from ...domain.telemetry import Gap, Signal
 
 A = TypeVar("A", bound=BaseModel)
 
