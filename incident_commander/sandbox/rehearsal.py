@@ -6,23 +6,11 @@ from ..domain.provenance import Provenance
 from ..domain.telemetry import LogRecord, Observations, Span, Window
 from .alarm_signals import alarm_signal
 from .alarms import Alarms
-from .scenarios import draw, scenario_named
 from .signals.logs import lines
 from .signals.traces import spans
-from .topology import load_company
 from .world import World
 
 SIMULATED = Provenance(kind="simulated", source="practice company")
-
-
-def build_world(scenario: str, seed: int) -> World:
-    """Return the simulation of a scenario and a seed, at its starting time.
-
-    Raises:
-        ValueError: there is no such scenario.
-    """
-    company = load_company()
-    return World(company, draw(company, scenario_named(scenario), seed))
 
 
 def observe(

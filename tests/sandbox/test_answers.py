@@ -12,8 +12,8 @@ from incident_commander.sandbox.answers import answer, answer_on, finish
 from incident_commander.sandbox.courses import Escalation, cost_usd, untouched_crosses
 from incident_commander.sandbox.courses import untouched as baseline_courses
 from incident_commander.sandbox.hindsight import Hindsight
-from incident_commander.sandbox.rehearsal import build_world
 from incident_commander.sandbox.scenarios import is_calm, load_scenarios
+from tests.sandbox.worlds import build_world
 
 NAMES = [scenario.name for scenario in load_scenarios()]
 

@@ -11,11 +11,12 @@ from hypothesis import strategies as st
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.plan import Action, ActionName, Argument
 from incident_commander.domain.telemetry import Observations, Window
-from incident_commander.sandbox.rehearsal import build_world, observe
+from incident_commander.sandbox.rehearsal import observe
 from incident_commander.sandbox.remedies import Impossible
 from incident_commander.sandbox.scenarios import load_scenarios
 from incident_commander.sandbox.volumes import LARGEST_VOLUME
 from incident_commander.sandbox.world import World
+from tests.sandbox.worlds import build_world
 
 NAMES = [scenario.name for scenario in load_scenarios()]
 

@@ -20,6 +20,9 @@ from incident_commander.sandbox import (
     outcome_of,
 )
 from incident_commander.sandbox.courses import Escalation
+from incident_commander.sandbox.scenarios import draw, scenario_named
+from incident_commander.sandbox.topology import load_company
+from incident_commander.sandbox.world import World
 from incident_commander.store import Database
 from tests.store.databases import migrate_from_template
 
@@ -86,3 +89,9 @@ async def office(folder: Path) -> AsyncIterator[Office]:
         yield Office(database)
     finally:
         await database.close()
+
+
+def build_world(scenario: str, seed: int) -> World:
+    """Return the simulation of a scenario and a seed, at its starting time."""
+    company = load_company()
+    return World(company, draw(company, scenario_named(scenario), seed))
