@@ -2,29 +2,35 @@
 
 import asyncio
 import logging
+import time
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
+from cachetools import LRUCache
 from fastapi import APIRouter, Response
 from prometheus_client import Metric, generate_latest
 from prometheus_client.core import GaugeMetricFamily
 from pydantic import BaseModel
 from sqlalchemy.exc import SQLAlchemyError
 
+from ..business.periods import Period
+from ..business.results import LedgerResults, Results
 from ..store import DatabaseClosed
 from ..store.upkeep.outage import brief
 from ..store.upkeep.readiness import ANSWER_SECONDS, Readiness
 from .practice import EXPOSITION
 from .problems import Problem
 from .results import WindowQuery, period, result_gauges
-from .scraped_results import ScrapedResults
 from .services import ApiServices
 
 WINDOWS = ("7d", "30d", "all")
 """The default periods for the results in /metrics. A request can specify a period instead."""
 
 _log = logging.getLogger(__name__)
+_INCIDENTS_PER_SECOND, _LONGEST_SECONDS = 50, 300
+"""Results are reused for one second for every 50 incidents that they cover, which keeps their cost below 1% CPU."""
+_MOST_PERIODS = 16
 
 
 class Live(BaseModel):
@@ -107,3 +113,33 @@ class _Collected:
 
     def collect(self) -> Iterable[Metric]:
         return self.metrics
+
+
+@dataclass(slots=True)
+class _Entry:
+    computing: asyncio.Task[Results]
+    began: float
+
+    def is_outdated(self) -> bool:
+        if not self.computing.done():
+            return False
+        if self.computing.cancelled() or self.computing.exception():
+            return True
+        results = self.computing.result()
+        seconds = (results.live.incidents + results.practice.incidents) // _INCIDENTS_PER_SECOND
+        return time.monotonic() - self.began >= min(seconds, _LONGEST_SECONDS)
+
+
+class ScrapedResults:
+    """Provides results that are at most five minutes old."""
+
+    def __init__(self) -> None:
+        self._entries = LRUCache[Period, _Entry](_MOST_PERIODS)
+
+    async def of(self, results: LedgerResults, period: Period) -> Results:
+        """Return the results of a period. If the caller stops waiting, the next scrape gets the results."""
+        entry = self._entries.get(period)
+        if entry is None or entry.is_outdated():
+            entry = _Entry(asyncio.create_task(results.of(period, amounts="all")), time.monotonic())
+            self._entries[period] = entry
+        return await asyncio.shield(entry.computing)

@@ -9,7 +9,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from incident_commander.api import scraped_results
+from incident_commander.api import probes
 from incident_commander.business.periods import period_of
 from incident_commander.business.results import LedgerResults, Results
 from incident_commander.domain.event import NewEvent
@@ -215,7 +215,7 @@ async def test_scrapes_of_a_large_installation_reuse_the_results(
     served: Served, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     clock = Mock(monotonic=Mock(return_value=0))
-    monkeypatch.setattr(scraped_results, "time", clock)
+    monkeypatch.setattr(probes, "time", clock)
 
     async def scrape() -> list[str]:
         lines = (await served.client.get("/metrics", params={"window": "all"})).text.splitlines()
@@ -231,7 +231,7 @@ async def test_scrapes_of_a_large_installation_reuse_the_results(
 
 async def test_results_that_one_scrape_cannot_wait_for_are_ready_for_the_next(served: Served) -> None:
     await write(served.database, *month())
-    scraped, period = scraped_results.ScrapedResults(), period_of("all", START + timedelta(days=30))
+    scraped, period = probes.ScrapedResults(), period_of("all", START + timedelta(days=30))
     results = Mock(of=AsyncMock(wraps=LedgerResults(served.database).of))
     with pytest.raises(TimeoutError):
         async with asyncio.timeout(0):

@@ -19,11 +19,10 @@ from .client import PrometheusClient, RangeSeries, partial_gaps
 from .families import Labels, instance_of
 from .inventory import Surveyor
 from .metrics import LONGEST_QUERY
-from .naming import Naming
+from .naming import POD_WORKLOAD, Naming, escaped
 from .pace import INTERVAL, Pace
 from .queries import Queries
 from .readings import selected_names
-from .replicas import ANY_POD, fullest, of_workload, pattern_of, pod_label
 from .resources import Resource, resources_among
 from .survey import measures_of, metadata_of, prefix_of
 
@@ -36,6 +35,13 @@ _OF_SCRAPE = ("job", "instance", "pod", "exported_pod", "endpoint", "metrics_pat
 _EARLIEST_TIMESTAMP = 1e9
 _GROWN = 1.01
 _FIRST_QUERIES = 3  # for the scrape interval, the names and the metadata
+ANY_POD = "-xxxxx"
+"""Stands for the random end of a pod's name. The rules that name a service after its pod still match it."""
+OF_ONE_POD = (
+    "pod", "instance", "exported_instance", "node", "id", "uid", "image", "container_id", "pod_ip", "pod_template_hash",
+    "controller_revision_hash", "version", "app_kubernetes_io_version", "helm_sh_chart",
+)  # fmt: skip
+_REPLICA = POD_WORKLOAD.replace("|-[0-9]+)", ")")  # the pods of a StatefulSet keep their names and their own data
 
 
 class _BudgetSpent(Exception):
@@ -254,3 +260,31 @@ def _subject(labels: Labels, service: str) -> str:
 
 def _gap(error: ApiError, what: str = "") -> Gap:
     return Gap(signal="metrics", reason=what + error.reason, remedy=error.remedy)
+
+
+def pod_label(labels: Labels) -> str:
+    """Return the name of the label that holds a series' pod, or an empty string."""
+    return next((name for name in ("exported_pod", "pod") if labels.get(name)), "")
+
+
+def of_workload(labels: Labels) -> Labels:
+    """Return a series' labels with empty values for those that change when its pod is replaced."""
+    if not (label := pod_label(labels)):
+        return labels
+    pod = found[1] + ANY_POD if (found := re.fullmatch(_REPLICA, labels[label])) else labels[label]
+    return {name: "" if name in OF_ONE_POD else value for name, value in labels.items()} | {label: pod}
+
+
+def pattern_of(value: str) -> str:
+    """Return a regular expression for a label's value that also matches the pods that the value stands for."""
+    return escaped(value).replace(ANY_POD, "-.+")
+
+
+def fullest(query: str, label: str) -> str:
+    """Wrap a query to return the highest value of each workload, with the labels that `of_workload` leaves."""
+    dropped = ",".join(name for name in OF_ONE_POD if name != label)
+    # The copy in `ic_pod` keeps the renamed series distinct until they are combined.
+    copied = f'label_replace({query},"ic_pod","$1","{label}","(.*)")'
+    return (
+        f'max without (ic_pod,{dropped}) (label_replace({copied},"{label}","${{1}}{ANY_POD}","{label}","{_REPLICA}"))'
+    )

@@ -134,10 +134,12 @@ def option(name: str, value: str, title: rx.Component | str, *more: rx.Component
     return rx.el.label(radio, rx.el.strong(title), *more, class_name="option", **attributes)
 
 
-def submit(label: str, control: str, kind: str = "primary") -> rx.Component:
+def submit(
+    label: str, control: rx.Var[str] | str, kind: rx.Var[str] | str = "primary", busy: str = "Working…"
+) -> rx.Component:
     """Render the button that submits a control's form. The button is disabled while any control is busy."""
     return rx.el.button(
-        rx.cond(OperatorState.busy == control, "Working…", label),
+        rx.cond(OperatorState.busy == control, busy, label),
         type="submit",
         class_name=kind,
         aria_disabled=OperatorState.busy != "",  # `disabled` would drop the focus

@@ -24,9 +24,8 @@ from ..components.operator import (
 from ..components.panels import event_button, expandable, muted
 from ..operator import TOAST, OperatorState
 from .bulk.controls import silence_incidents
-from .closing import close_fields, resolve_fields
 from .commands import DURATIONS
-from .ordering import action_fields, no_actions
+from .dialog_fields import action_fields, close_fields, no_actions, resolve_fields
 from .people_choice import colleague_field, hand_over_opener
 from .people_state import PeopleState
 from .picker import choices, picker_opener, search_field

@@ -6,7 +6,7 @@ from ...views.setup import Configured, Step
 from ..components.health import health_rows
 from ..components.help import help_link
 from ..components.icons import icon
-from ..components.operator import hidden, may
+from ..components.operator import hidden, may, submit
 from ..components.panels import muted, rows
 from ..operator import OperatorState
 from .state import SetupState
@@ -70,12 +70,7 @@ def step(name: str, purpose: str, *content: rx.Component) -> rx.Component:
 
 def button(label: str, control: rx.Var[str] | str, kind: rx.Var[str] | str = "secondary") -> rx.Component:
     """Render the button that submits a form of a step."""
-    return rx.el.button(
-        rx.cond(OperatorState.busy == control, "Testing…", label),
-        type="submit",
-        class_name=kind,
-        aria_disabled=OperatorState.busy != "",  # `disabled` would drop the focus
-    )
+    return submit(label, control, kind, busy="Testing…")
 
 
 def trial(step_name: str, label: str, *fields: rx.Component, name: rx.Var[str] | str = "") -> rx.Component:

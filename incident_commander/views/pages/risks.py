@@ -1,22 +1,23 @@
 """Builds the list of risks on /ops, with the sources that are scanned for them."""
 
 import time
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
+
+import numpy as np
 
 from ...analysis.risks import headline
 from ...domain.base import Value
 from ...domain.incident import Incident
 from ...domain.plan import Action
-from ...domain.risk import TrackedRisk
+from ...domain.risk import Risk, TrackedRisk
 from ...domain.texts import wording as text
 from ...risks.service import ScanSource
 from ...store.risks import open_risks
-from ..charts import ChartView
+from ..charts import HEIGHT, WIDTH, ChartView, Curve, Row, Series, Tick, draw
 from ..operations import Operations
 from .address import MORE_RISKS, Address, incident_href
 from .background import Background
-from .risk_plot import risk_plot
 
 SOONEST = 3
 """The number of risks that are listed until the viewer asks for more."""
@@ -25,6 +26,7 @@ REST_FACTOR = 20
 _DEFECT_DUE = timedelta(days=1)
 """A defect has no time of failure. It is listed as if it were due after this time."""
 _RESULTS = {"verifying": "Being verified", "verified": "Verified", "failed": "Did not work"}
+_STEPS = 120
 
 
 class RiskRow(Value):
@@ -188,4 +190,44 @@ def _source_row(source: ScanSource) -> SourceRow:
         scanned=f"Last scanned on {last:%d %b at %H:%M} UTC" if last else "Not scanned yet",
         problem=source.problem,
         cost="" if cost is None else f"Scans cost an estimated {text.usd(cost)} a month",
+    )
+
+
+def risk_plot(risk: Risk) -> ChartView:
+    """Return a risk's chart. It has no curves if the risk has no history, as is the case for a defect."""
+    if risk.limit is None or len(risk.points) < 2:
+        return ChartView()
+    times, values = np.array(risk.points).T
+    start, earliest = times[0], risk.earliest.timestamp()
+    due = max((risk.latest or risk.expected_at).timestamp(), times[-1])
+    span = max(1.0, 1.05 * (due - start))
+    grid = np.linspace(start, start + span, _STEPS + 1)
+    history = [float(np.interp(at, times, values)) for at in grid[grid <= times[-1]]]
+    limit, last = text.quantity(risk.limit, risk.unit), text.quantity(values[-1], risk.unit)
+    series = (
+        Series(name="Value", tone="ours", values=tuple(history)),
+        Series(name="Limit", tone="limit", values=(risk.limit,) * len(grid)),
+    )
+    summary = f"It was {text.quantity(values[0], risk.unit)} and is now {last}. The limit is {limit}."
+    title = risk.subject or text.metric_text(risk.metric)
+    chart = draw(risk.id, title, summary, series, interval_seconds=span / _STEPS, unit=risk.unit, from_zero=False)
+    left = WIDTH * max(0.0, earliest - start) / span
+    right = max(left + 5, WIDTH * (due - start) / span) if risk.latest else WIDTH
+    expected = Curve(name="expected", tone="human", path="", area=f"M{left:.0f} 0H{right:.0f}V{HEIGHT:g}H{left:.0f}Z")
+
+    def clock(at: float, form: str = "%d %b %H:%M") -> str:
+        return datetime.fromtimestamp(at, UTC).strftime(form)
+
+    form = "%d %b" if span > 3 * 86400 else "%a %H:%M"
+    return chart.updated(
+        {
+            "axis": "UTC",
+            "bands": (Curve(name=f"limit {limit}", tone="limit", path="", area=""), expected),
+            "curves": tuple(curve.updated({"area": ""}) for curve in chart.curves),
+            "time_ticks": tuple(Tick(at=at, text=clock(start + span * at / 100, form)) for at in (10, 30, 50, 70, 90)),
+            "rows": tuple(
+                Row(time=clock(times[place]), cells=(text.quantity(values[place], risk.unit), limit))
+                for place in sorted({0, len(times) // 2, len(times) - 1})
+            ),
+        }
     )

@@ -17,7 +17,7 @@ from incident_commander.store.risks import add_outcome, put_risk
 from incident_commander.views.dashboard.cards import IncidentLink, agent_cards, with_risk
 from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.reading import Pages
-from incident_commander.views.pages.risk_plot import risk_plot
+from incident_commander.views.pages.risks import risk_plot
 from incident_commander.views.reports.executive import executive_report
 from tests.access.team import team_in
 from tests.business import ledgers

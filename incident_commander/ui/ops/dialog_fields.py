@@ -1,11 +1,12 @@
-"""The fields of the dialog in which a person runs an action of their own choice."""
+"""The fields of the dialogs in which a person runs an action, or resolves or closes an incident."""
 
 import reflex as rx
 
 from ...actions.catalogue import ActionSpec, ChoiceArgument, NumberArgument, TextArgument, load_catalogue
 from ...domain.texts import wording as text
 from ...views.pages.inaction import ACTIONS
-from ..components.operator import choice, field, option
+from ..components.icons import icon
+from ..components.operator import checkbox, choice, field, option, reason
 from ..components.panels import muted
 from .commands import argument_field
 from .state import LiveState
@@ -46,3 +47,47 @@ def _argument(name: str, label: str, spec: NumberArgument | ChoiceArgument | Tex
     else:
         shown = field(label, name, max_length=spec.max_length)
     return rx.el.div(shown, rx.el.small(text.as_sentence(spec.describe)))
+
+
+def resolve_fields() -> tuple[rx.Component, ...]:
+    """Render the form fields for resolving an incident that a person has fixed."""
+    return (
+        _still_firing(LiveState.about.resolve_waits),
+        reason("What fixed it? (optional, for the postmortem)", required=False),
+    )
+
+
+def close_fields() -> tuple[rx.Component, ...]:
+    """Render the form fields for closing an incident that needs no fix. No reason is preselected."""
+    reasons = rx.el.fieldset(
+        rx.el.legend("Why are you closing it?"),
+        option(
+            "closure", "false_alarm", "False alarm", rx.el.small("Nothing was wrong. It does not count as an outage.")
+        ),
+        option("closure", "duplicate", "Duplicate", rx.el.small("Another incident covers the same problem.")),
+        option("closure", "", "Another reason", rx.el.small("Describe it below.")),
+        class_name="options",
+    )
+    return _still_firing(LiveState.about.close_waits), reasons, reason("Details", required=False)
+
+
+def _still_firing(waits: str) -> rx.Component:
+    count = LiveState.about.firing
+    one = count == 1
+    warning = rx.el.p(
+        rx.el.strong(rx.cond(one, "1 alert is still firing.", f"{count} alerts are still firing.")),
+        rx.cond(
+            one,
+            f" It will be silenced for {waits}. The incident reopens if the alert gets worse or is still firing "
+            "after that.",
+            f" They will be silenced for {waits}. The incident reopens if an alert gets worse or is still firing "
+            "after that.",
+        ),
+    )
+    ended = checkbox(
+        "Mark the alerts as resolved (if your monitoring will not resolve them)", name="alerts_ended", wide=True
+    )
+    return rx.cond(
+        count > 0,
+        rx.fragment(rx.el.div(icon("triangle-alert"), warning, class_name="callout wide", data_tone="warn"), ended),
+    )
