@@ -114,8 +114,7 @@ class KubernetesSource:
         """Return the lasting defects. The checks compare objects with each other, so every scan reads all kinds."""
         (state,) = states = await self.cluster()
         defects = await asyncio.to_thread(lambda: lasting(causes_in(Cluster(state, ())), state.at))
-        gaps = gaps_of(states)
-        return Capacities(defects=defects, queries=len(self._mirrors), gaps=gaps)
+        return Capacities(defects=defects, queries=len(self._mirrors), gaps=gaps_of(states))
 
     async def capacities_of(self, locators: tuple[str, ...], window: Window) -> tuple[Capacity, ...]:
         """Return nothing, because the API server keeps no history of usage."""
