@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
+from ..domain.ballot import Tally
 from ..domain.event import PAGER, Event, EventKind
 from ..domain.findings import Diagnosis
 from ..domain.reason_codes import coded_reason
@@ -13,7 +14,7 @@ from ..domain.texts.diagnosis_texts import place_text
 from ..domain.texts.fault_texts import cause_words
 from ..domain.times import IncidentTimes, NamedTime, is_response
 from .alert_history import Firing, around_start, counted_names
-from .event_text import closing_of, event_text
+from .event_text import closing_of, event_text, is_closure
 
 MOST_KEY_EVENTS = 12
 """The maximum number of key events, chosen so that the longest postmortem fits on two pages."""
@@ -48,7 +49,7 @@ def key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Fi
     response = next((each for each in record.events if is_response(each.kind, each.payload)), None)
     end = record.latest("incident.status_changed") if record.incident.ended_at else None
     rows = [KeyEvent(each.at, _moment(each, response, end), each.label) for each in times.moments()]
-    if end and end.payload["to"] == "closed" and end.payload.get("closure") != "fixed_by_hand":
+    if end and is_closure(end):
         rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
     rows += _later_alerts(around_start(record, alerts)[1])
     merged: dict[str, KeyEvent] = {}
@@ -96,9 +97,9 @@ def _words(event: Event, record: IncidentRecord) -> str:
         case "round.opened":
             is_again = payload["why"] == "renewed" and coded_reason(event.kind, payload).code != "after_closing"
             return "The agents investigated again" if is_again else ""
-        case "quorum.reached":
-            said = event_text(event, record.all_plans)
-            return f"{said.title.partition(',')[0]}: {said.detail}"
+        case "quorum.reached" if certificate := (tally := Tally.model_validate(payload)).certificate:
+            agreed = f"{len(tally.votes[certificate.plan_digest])} of {certificate.rule.n} agents agree"
+            return f"{agreed}: {event_text(event, record.all_plans).detail}"
         case "check.judged" if payload["met"]:
             return ""
         case "incident.edited" if event.actor == PAGER or payload["field"] != "severity":
