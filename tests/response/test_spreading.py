@@ -1,6 +1,7 @@
 """The leader's choice of a worker, the terms that a follower must meet, and the reuse of its answers."""
 
 import asyncio
+import gc
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -9,6 +10,7 @@ from pydantic import SecretStr
 from incident_commander.domain.settings import Settings
 from incident_commander.response.readings import SharedReading, examine
 from incident_commander.response.spreading.terms import Terms, objection
+from incident_commander.response.workflows.engine import connections_to
 from incident_commander.response.workflows.queue import InvestigationQueue, Rank
 from incident_commander.telemetry.source import LastSeen
 
@@ -96,3 +98,13 @@ async def test_a_leader_that_cannot_read_a_source_uses_only_followers_and_still_
             ("a", "follower"),
             ("urgent", "follower"),
         ]
+
+
+def test_a_connection_that_is_in_use_when_the_leader_stops_is_closed_afterwards(postgres):
+    connections = connections_to(postgres.database())
+    with connections.connect() as connection:
+        driver = connection.connection.driver_connection
+        connections.dispose()
+    del connection
+    gc.collect()
+    assert driver.closed

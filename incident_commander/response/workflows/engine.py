@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import logging
 import time
+import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import Context
@@ -13,6 +14,7 @@ from typing import ParamSpec
 import sqlalchemy
 from dbos import DBOS, DBOSClient, SetWorkflowID
 from dbos import error as dbos_error
+from sqlalchemy.engine.interfaces import DBAPIConnection
 from sqlalchemy.exc import DBAPIError
 
 from ...store.dialect import ABANDONED_MS
@@ -264,7 +266,12 @@ def _engine_options(url: str) -> dict[str, object] | None:
         return None
     from ...store.answer_limit import limit_blocking_connection  # PostgreSQL's driver loads slowly
 
-    return {"pool_events": [(limit_blocking_connection, "connect")]}
+    return {"pool_events": [(limit_blocking_connection, "connect"), (_close_with_pool, "connect")]}
+
+
+def _close_with_pool(connection: DBAPIConnection, record: object) -> None:
+    """Close a connection when its pool is gone. Disposing of a pool skips the connections that threads still use."""
+    weakref.finalize(record, connection.close).atexit = False
 
 
 async def _take_over(executor_id: str, version: str, postponed: Postponed) -> None:
