@@ -1,6 +1,7 @@
 """Records what the real exporters write: python -m tests.loopback.exporters.record
 
-Only the series that the shipped queries read are kept. One burst of requests counts as one second.
+It keeps the metrics that the shipped queries read, and those that the recording already has. The latter include
+metrics whose meaning is inferred from their names. One burst of requests counts as one second.
 """
 
 import re
@@ -12,7 +13,7 @@ import httpx
 
 from incident_commander.telemetry.prometheus import load_queries
 
-from ...telemetry.prometheus.exporters import RECORDING
+from ...telemetry.prometheus.exporters import RECORDING, exporters_in
 from .servers import WAIT_SECONDS, Servers, running_servers
 
 _SAMPLE = re.compile(r"^(\w+)(?:\{(.*)\})? (\S+)$", re.MULTILINE)
@@ -27,18 +28,22 @@ def record(servers: Servers) -> str:
     before = _scraped(servers)
     servers.burst()
     lines = ["# Written by `python -m tests.loopback.exporters.record`. exporters.toml explains the keys."]
+    stored = exporters_in(RECORDING.read_text())
     for job, samples in _scraped(servers).items():
+        own = [each for each in stored if each.name == job]
+        counters = {line.partition("{")[0] for each in own for line in each.counters}
+        gauges = {line.partition("{")[0] for each in own for line in each.gauges}
         readings = load_queries().available({name for name, _ in samples})
         read = {name for reading in readings for name in reading.names}
         queries = " ".join(expression for reading in readings for expression in reading.expressions)
         lists: dict[str, list[str]] = {"counters": [], "gauges": ["  'up{} 1',"]}
         for (name, labels), value in sorted(samples.items()):
-            if f"rate({name}{{" in queries:
+            if name in counters or f"rate({name}{{" in queries:
                 lists["counters"].append(f"  '{name}{{{labels}}} {value - before[job].get((name, labels), 0):.6g}',")
             elif name.endswith("exporter_build_info"):
                 version = re.search(r'\bversion="[^"-]*', labels)[0]
                 lists["gauges"].append(f"  '{name}{{{version}\"}} 1',")
-            elif name in read:
+            elif name in read or name in gauges:
                 lists["gauges"].append(f"  '{name}{{{labels}}} {value:.6g}',")
         lines += ["", "[[exporters]]", f'name = "{job}"', f'target = {{ job = "{job}", instance = "127.0.0.1:0" }}']
         lines += [line for key, series in lists.items() for line in (f"{key} = [", *series, "]")]

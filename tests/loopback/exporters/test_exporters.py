@@ -19,6 +19,8 @@ from .servers import WAIT_SECONDS, Servers, running_servers
 pytestmark = [pytest.mark.loopback, pytest.mark.full]
 
 WITH_UP_METRIC = ("orders-db", "accounts-db", "cache", "managed-cache", "nginx")
+BACKENDS = ("slow", "stuck", "down")
+"""HAProxy's backends, which are discovered as services."""
 
 
 @pytest.fixture(scope="module")
@@ -88,6 +90,9 @@ async def until_read(
         assert asyncio.get_running_loop().time() < deadline, missing
         await asyncio.to_thread(load)
         for each in await recent(url):
+            if each.service in BACKENDS:
+                assert each.metric in ("request_rate", "error_ratio", "client_error_ratio")
+                continue
             assert each.metric in READS[each.service]
             if any(is_right(each.service, each.metric, value) for value in each.values.tolist()):
                 missing.discard((each.service, each.metric))
