@@ -16,7 +16,13 @@ from .store.databases import Home, sqlite_home
 
 __all__ = ["real_run", "shortcuts"]
 
-LONG = ("tests/loopback", "tests/response", "tests/cli")
+LONG = (
+    "tests/lab/test_invariants.py",
+    "tests/consensus/test_under_attack.py",
+    "tests/loopback",
+    "tests/response",
+    "tests/cli",
+)
 
 # The suite imports millions of objects, which the collector would otherwise scan again and again.
 gc.set_threshold(100_000)
@@ -37,6 +43,8 @@ class ByFile(LoadFileScheduling):
             return "shop"  # it waits for minutes, during which the other browser tests can run
         if "tests/api/test_sweep.py" in nodeid and "[1000-" in nodeid:
             return nodeid  # together they take half an hour
+        if nodeid.startswith("tests/lab/test_invariants.py"):
+            return nodeid  # together they take over twenty minutes
         return "e2e" if nodeid.startswith("tests/e2e") else super()._split_scope(nodeid)
 
 

@@ -108,3 +108,16 @@ def test_a_connection_that_is_in_use_when_the_leader_stops_is_closed_afterwards(
     del connection
     gc.collect()
     assert driver.closed
+
+
+async def test_a_follower_gets_its_next_incident_while_the_leader_finishes_the_previous_one():
+    async with desk(1) as at:
+        at.queue.offered = {"follower": 1}
+        await at.add(a=WARNING, b=WARNING)
+        at.queue.turn_of("b").readings["investigation"] = None
+        await at.add(c=WARNING)
+        at.queue.turn_of("c").readings["investigation"] = None
+        await at.add(d=WARNING)
+        assert at.begun == ["a", "b", "c"]
+        await at.finish("b")
+        assert at.begun == ["a", "b", "c", "d"]

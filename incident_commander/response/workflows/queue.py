@@ -8,7 +8,7 @@ import asyncio
 import contextlib
 import math
 import time
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -157,7 +157,7 @@ class InvestigationQueue:
             turns = ahead  # an urgent incident must still not wait for less urgent ones
         elif sum(turn.taken_back or not turn.worker for turn in ahead) < self._at_once:
             return ""
-        free = {name: slots - sum(turn.worker == name for turn in turns) for name, slots in self.offered.items()}
+        free = {name: _free_slots(name, slots, turns) for name, slots in self.offered.items()}
         return max((name for name in free if free[name] > 0), key=free.__getitem__, default=None)
 
     def _is_outranked(self, rank: Rank) -> bool:
@@ -175,3 +175,13 @@ class InvestigationQueue:
         if turn is self._last:
             self._storm_pause_ends = min(self._storm_pause_ends, now + STORM_PAUSE_FACTOR * (now - turn.began))
         self._changed.set()
+
+
+def _free_slots(follower: str, slots: int, turns: Sequence[Turn]) -> int:
+    """Return how many more incidents a follower may read.
+
+    A slot is free once its reading is delivered. So that a busy leader does not fall behind, it may have only as many
+    delivered incidents left to finish as the follower has slots.
+    """
+    own = [turn for turn in turns if turn.worker == follower]
+    return min(slots - sum(not turn.readings for turn in own), 2 * slots - len(own))
