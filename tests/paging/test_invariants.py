@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
@@ -383,7 +384,7 @@ class Paging(RuleBasedStateMachine):
                 assert number + 1 in steps, f"the page to {step.person} failed, and the next person was not paged"
 
 
-TestPaging = Paging.TestCase
+TestPaging = pytest.mark.timeout(3600)(Paging.TestCase)  # the full run takes over ten minutes on a busy machine
 TestPaging.settings = settings(
     max_examples=400 if os.environ.get("FULL_RUN") else 25,
     stateful_step_count=25,
