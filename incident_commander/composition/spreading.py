@@ -12,7 +12,6 @@ from ..response.readings import Purpose, SharedReading
 from ..response.spreading.follower import NO_WORK, PART, Follower
 from ..response.spreading.reader import read_incident
 from ..response.spreading.terms import Terms, reads_all
-from ..response.stage_context import load_record
 from ..response.workflows.engine import is_needed_by_leader
 from ..store.url import sqlite_file
 from .commander import Commander
@@ -26,9 +25,7 @@ async def dispatch(commander: Commander) -> None:
     """Hand work to the followers until cancelled. Only the leader calls this."""
 
     async def read(incident_id: IncidentId, now: datetime, purpose: Purpose) -> SharedReading:
-        record = await load_record(commander.database, incident_id)
-        case = await commander.stages.case_at(record, commander.sources.environment, now)
-        return SharedReading(now, case.observations, case.impact)
+        return await read_incident(commander.stages, commander.sources.environment, incident_id, now, purpose=None)
 
     async def check_again() -> None:
         if commander.lifecycle.queue.followers_only:

@@ -97,14 +97,14 @@ async def test_a_follower_reads_for_a_recheck_and_the_leader_reads_only_once_if_
 
         async def two_stages():
             read = partial(serving.stages.read_elsewhere, watched.id, utc_now(), "investigation")
-            return await read(), await read(), queue.turn_of(watched.id).taken_back
+            return await read(), await read(), queue.turn_of(watched.id)
 
         readers = note_readers(monkeypatch, follower_fails=True)
-        first, second, taken_back = await in_follower_slot(queue, watched.id, two_stages)
+        first, second, turn = await in_follower_slot(queue, watched.id, two_stages)
         assert readers == ["follower", "leader"]
         assert first.observations.metrics
         assert second is first
-        assert taken_back
+        assert (turn.taken_back, turn.slot) == (True, "freed")
 
 
 async def test_the_queue_and_the_offer_of_a_follower_that_is_gone_are_deleted(home, monkeypatch):

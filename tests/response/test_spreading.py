@@ -14,7 +14,7 @@ from incident_commander.response.workflows.engine import connections_to
 from incident_commander.response.workflows.queue import InvestigationQueue, Rank
 from incident_commander.telemetry.source import LastSeen
 
-from .test_queue import WARNING, desk
+from .test_queue import WARNING, desk, until
 
 
 def terms(**settings):
@@ -114,10 +114,25 @@ async def test_a_follower_gets_its_next_incident_while_the_leader_finishes_the_p
     async with desk(1) as at:
         at.queue.offered = {"follower": 1}
         await at.add(a=WARNING, b=WARNING)
-        at.queue.turn_of("b").readings["investigation"] = None
+        at.queue.turn_of("b").slot = "freed"
         await at.add(c=WARNING)
-        at.queue.turn_of("c").readings["investigation"] = None
+        at.queue.turn_of("c").slot = "freed"
         await at.add(d=WARNING)
         assert at.begun == ["a", "b", "c"]
         await at.finish("b")
         assert at.begun == ["a", "b", "c", "d"]
+
+
+async def test_a_second_reading_waits_for_the_slot_of_its_follower_and_gets_it_before_a_new_incident():
+    async with desk(1) as at:
+        at.queue.offered = {"follower": 1}
+        await at.add(a=WARNING, b=WARNING)
+        rechecked = at.queue.turn_of("b")
+        rechecked.slot = "freed"
+        await at.add(c=WARNING, d=WARNING)
+        second_reading = asyncio.create_task(at.queue.hold_slot(rechecked))
+        await until(lambda: rechecked.slot == "wanted")
+        await at.finish("c")
+        await second_reading
+        assert rechecked.slot == "held"
+        assert at.begun == ["a", "b", "c"]

@@ -67,14 +67,16 @@ class Dispatcher:
 
     async def read(self, incident_id: IncidentId, now: datetime, purpose: Purpose) -> SharedReading | None:
         """Return the reading of an incident that holds a follower's slot, or None if the caller must read."""
-        turn = self._queue.turn_of(incident_id)
-        if turn is None or not turn.worker or self._client is None:
+        turn, client = self._queue.turn_of(incident_id), self._client
+        if turn is None or not turn.worker or client is None:
             return None
         if purpose not in turn.readings:
-            delivered = await self._hand_out(self._client, turn.worker, incident_id, now, purpose)
+            await self._queue.hold_slot(turn)
+            delivered = await self._hand_out(client, turn.worker, incident_id, now, purpose)
             turn.taken_back |= delivered is None
             # Read once for all stages. Reading again in each stage would hold up the leader's own queries.
             turn.readings[purpose] = delivered or await self._read_here(incident_id, now, purpose)
+            turn.slot = "freed"
         reading = turn.readings[purpose]
         return reading if reading and now - reading.at < FRESH else None
 

@@ -14,12 +14,14 @@ from ..stages import Stages
 
 
 async def read_incident(
-    stages: Stages, environment: Environment, incident_id: IncidentId, now: datetime, purpose: Purpose
+    stages: Stages, environment: Environment, incident_id: IncidentId, now: datetime, purpose: Purpose | None
 ) -> SharedReading:
-    """Read an incident's telemetry, and ask the agents that the leader would ask first. Nothing is stored."""
+    """Read an incident's telemetry, and ask the agents that its purpose needs first, if any. Nothing is stored."""
     record = await load_record(stages.database, incident_id)
     case = await stages.case_at(record, environment, now)
     reading = SharedReading(now, case.observations, case.impact)
+    if purpose is None:
+        return reading
     if purpose == "recheck":
         await examine(stages.analysts, prediction.examine, case, reading)
     else:

@@ -10,7 +10,7 @@ import math
 import time
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from prometheus_client import Gauge
 
@@ -58,6 +58,7 @@ class Turn:
 
     Attributes:
         worker: The follower whose slot it is, or an empty string for the leader.
+        slot: A follower's slot is freed when it delivers, and wanted again if the turn needs a second reading.
         taken_back: Whether that follower has failed to deliver. The turn then also occupies a slot of the leader.
         readings: What that follower has delivered, or what the leader has read in its place.
     """
@@ -66,6 +67,7 @@ class Turn:
     began: float
     task: asyncio.Task[None]
     worker: str
+    slot: Literal["held", "freed", "wanted"] = "held"
     taken_back: bool = False
     readings: dict[Purpose, SharedReading | None] = field(default_factory=dict)
 
@@ -137,6 +139,16 @@ class InvestigationQueue:
         while (turn := self._turns.get(incident_id)) and self._is_outranked(turn.rank):  # noqa: ASYNC110 - also by time
             await asyncio.sleep(_RECHECK_SECONDS)
 
+    async def hold_slot(self, turn: Turn) -> None:
+        """Wait until a turn holds its follower's slot, ahead of new incidents. It never waits for less urgent turns."""
+        while turn.slot != "held":
+            own = (each for each in self._turns.values() if each.worker == turn.worker and each.rank <= turn.rank)
+            if sum(each.slot == "held" for each in own) < self.offered.get(turn.worker, math.inf):
+                turn.slot = "held"
+            else:
+                turn.slot = "wanted"
+                await asyncio.sleep(_RECHECK_SECONDS)
+
     def _next(self) -> tuple[IncidentId, str] | None:
         """Return the next incident that may be investigated and the worker for it, or None if all must wait."""
         ready = (each for each in self._waiting if each not in self._turns)
@@ -184,4 +196,4 @@ def _free_slots(follower: str, slots: int, turns: Sequence[Turn]) -> int:
     delivered incidents left to finish as the follower has slots.
     """
     own = [turn for turn in turns if turn.worker == follower]
-    return min(slots - sum(not turn.readings for turn in own), 2 * slots - len(own))
+    return min(slots - sum(turn.slot != "freed" for turn in own), 2 * slots - len(own))
