@@ -19,6 +19,8 @@ __all__ = ["real_run", "shortcuts"]
 LONG = (
     "tests/lab/test_invariants.py",
     "tests/consensus/test_under_attack.py",
+    "tests/paging/test_invariants.py",
+    "tests/operating/test_chaos.py",
     "tests/loopback",
     "tests/response",
     "tests/cli",
