@@ -149,34 +149,34 @@ def _predictions(event: Event, predictions: Sequence[Prediction]) -> EventText:
 
 def ai_answers_text(answers: AiAnswers) -> str:
     """Return a one-line summary that lists the answers and the service that provided each answer."""
-    told: list[str] = []
+    parts: list[str] = []
     if answers.severity is not None:
-        told.append(f"severity {answers.severity.severity} ({_answered_by(answers, 'classify')})")
+        parts.append(f"severity {answers.severity.severity} ({_answered_by(answers, 'classify')})")
     if answers.pattern is not None:
-        told.append(f"{answers.pattern.category or 'no known pattern'} ({_answered_by(answers, 'match')})")
+        parts.append(f"{answers.pattern.category or 'no known pattern'} ({_answered_by(answers, 'match')})")
     if answers.analysis is not None:
-        told.append(f"suspected {_suspects(answers.analysis.suspicions)} ({_answered_by(answers, 'analyse')})")
+        parts.append(f"suspected {_suspects(answers.analysis.suspicions)} ({_answered_by(answers, 'analyse')})")
     if answers.investigation is not None:
         suspects = _suspects(answers.investigation.suspicions)
-        told.append(f"investigated {suspects} ({_answered_by(answers, 'investigate')})")
+        parts.append(f"investigated {suspects} ({_answered_by(answers, 'investigate')})")
     for known, what, agent in (
         (answers.knowledge, "about such incidents", "diagnosis"),
         (answers.guidance, "on how to fix it", "resolution"),
     ):
         if known is not None:
-            told.append(f"{_passages(known.passages)} {what} ({_answered_by(answers, 'ask', agent)})")
+            parts.append(f"{_passages(known.passages)} {what} ({_answered_by(answers, 'ask', agent)})")
     if answers.similar:
-        told.append(f"{_passages(answers.similar)} on similar incidents")
+        parts.append(f"{_passages(answers.similar)} on similar incidents")
     if answers.draft is not None:
-        told.append(f"a summary of how it ended ({_answered_by(answers, 'draft')})")
+        parts.append(f"a summary of how it ended ({_answered_by(answers, 'draft')})")
     if answers.remembered:
-        told.append(f"stored in {answers.remembered} ({_answered_by(answers, 'remember')})")
-    told += answers.guarded
+        parts.append(f"stored in {answers.remembered} ({_answered_by(answers, 'remember')})")
+    parts += answers.guarded
     if answers.trouble:
-        told.append(f"some could not be asked: {answers.trouble}")
-    if not told and (asked := dict.fromkeys(str(each.service) for each in answers.usage if each.is_stand_in)):
+        parts.append(f"some could not be asked: {answers.trouble}")
+    if not parts and (asked := dict.fromkeys(str(each.service) for each in answers.usage if each.is_stand_in)):
         return f"Requests were made for {text.listed(list(asked))}, but no real service answered"
-    return "; ".join(told)
+    return "; ".join(parts)
 
 
 def _suspects(suspicions: Sequence[Suspicion]) -> str:

@@ -276,7 +276,7 @@ def of_workload(labels: Labels) -> Labels:
 
 
 def pattern_of(value: str) -> str:
-    """Return a regular expression for a label's value that also matches the pods that the value stands for."""
+    """Return a regular expression for a label's value that also matches the pods of the workload that it names."""
     return escaped(value).replace(ANY_POD, "-.+")
 
 
