@@ -17,7 +17,9 @@ from .store.databases import Home, sqlite_home
 __all__ = ["real_run", "shortcuts"]
 
 LONG = (
-    "tests/lab/test_invariants.py",
+    "tests/api/test_sweep.py",
+    "tests/replay/test_stored_results.py",
+    "tests/sandbox/test_answers.py",
     "tests/consensus/test_under_attack.py",
     "tests/paging/test_invariants.py",
     "tests/operating/test_chaos.py",
@@ -55,9 +57,17 @@ def pytest_xdist_make_scheduler(config, log) -> ByFile:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Begin with the long tests, so that the workers finish together."""
+    """Begin with the long files and end with tests that any worker can take, so that the workers finish together."""
+
+    def position(item: pytest.Item) -> int:
+        if item.get_closest_marker("e2e"):
+            return -1
+        if item.nodeid.startswith("tests/lab/test_invariants.py") and item.get_closest_marker("full"):
+            return len(LONG) + 1
+        return next((at for at, path in enumerate(LONG) if item.nodeid.startswith(path)), len(LONG))
+
     assert len({item.nodeid for item in items}) == len(items), "of tests that share an id, only one would run"
-    items.sort(key=lambda item: (not item.get_closest_marker("e2e"), not item.nodeid.startswith(LONG)))
+    items.sort(key=position)
 
 
 def pytest_collection_finish() -> None:

@@ -116,14 +116,15 @@ async def test_a_confirmation_that_sns_did_not_give_is_told(doors: AwsDoors) -> 
 @pytest.mark.parametrize(
     ("body", "field"),
     [
-        ({**envelope("x"), "Message": "y"}, "Signature"),
-        (envelope("x", SigningCertURL="https://evil.example/a.pem"), "SigningCertURL"),
-        (confirmation(SubscribeURL="https://evil.example/?a"), "SubscribeURL"),
-        (envelope("x", Timestamp="2026-01-01T00:00:00.000Z"), "Timestamp"),
+        (lambda: {**envelope("x"), "Message": "y"}, "Signature"),
+        (lambda: envelope("x", SigningCertURL="https://evil.example/a.pem"), "SigningCertURL"),
+        (lambda: confirmation(SubscribeURL="https://evil.example/?a"), "SubscribeURL"),
+        (lambda: envelope("x", Timestamp="2026-01-01T00:00:00.000Z"), "Timestamp"),
     ],
 )
-async def test_what_is_not_to_be_believed_is_forbidden(doors: AwsDoors, body: JsonObject, field: str) -> None:
-    assert_refused(await doors.sns(body), 403, field)
+async def test_what_is_not_to_be_believed_is_forbidden(doors, body, field):
+    # The body is signed now, because one that was signed at collection would be too old late in a long run.
+    assert_refused(await doors.sns(body()), 403, field)
     assert doors.sender.visited == []
 
 
