@@ -120,7 +120,8 @@ def test_an_agent_that_fails_in_practice_is_quarantined_there_and_nowhere_else(v
     assert state() == before
 
     outcomes = server.post("/api/alerts/alertmanager", alert_body("AfterPractice", "checkout")).json()["outcomes"]
-    (real,) = {outcome["incident_id"] for outcome in outcomes}
+    assert [outcome["became"] for outcome in outcomes] == ["opened"]
+    real = outcomes[0]["incident_id"]
     wait_until(lambda: "incident.status_changed" in kinds(server, real), END_SECONDS, f"a decision about {real}")
     assert not {"ballot.rejected", "agent.quarantined"} & set(kinds(server, real))
     assert viewer.errors == []

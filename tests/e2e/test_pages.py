@@ -17,9 +17,10 @@ WIDTHS = (390, 768, 1440, 2560)
 
 def alert_body(name: str, service: str, summary: str = "p99 above 2 s") -> dict[str, object]:
     """An Alertmanager webhook with one firing alert, which is like no other: tests share the server."""
+    service += uuid4().hex  # without a separator, because services that share a word can be grouped
     alert = {
         "status": "firing",
-        "labels": {"alertname": name, "service": f"{service}-{uuid4()}", "severity": "critical", "test": str(uuid4())},
+        "labels": {"alertname": name, "service": service, "severity": "critical", "test": str(uuid4())},
         "annotations": {"summary": summary},
         "startsAt": datetime.now(UTC).isoformat(),
     }
