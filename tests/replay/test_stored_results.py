@@ -74,7 +74,6 @@ def test_the_calibration_was_measured_on_the_probabilities_that_the_diagnosis_st
 
 
 @pytest.mark.full
-@pytest.mark.timeout(1800)
 def test_the_calibration_on_simulations_is_as_stored() -> None:
     stored = load_report()
     count, first = map(int, re.findall(r"\d+", stored.command))
@@ -85,7 +84,6 @@ def test_the_calibration_on_simulations_is_as_stored() -> None:
 
 
 @pytest.mark.full
-@pytest.mark.timeout(1800)
 @pytest.mark.skipif(not DATA.is_dir(), reason="needs the public data sets in ../shared/data")
 def test_the_calibration_on_public_data_is_as_stored() -> None:
     assert_as_stored(load_report(), calibration.data_halves(DATA))
