@@ -27,8 +27,6 @@ LONG = (
     "tests/response",
     "tests/cli",
 )
-FULL_TIMEOUT_SECONDS = 3600
-"""How long a test marked `full` may run before it counts as hung. On a slow machine, the longest takes 40 minutes."""
 
 # The suite imports millions of objects, which the collector would otherwise scan again and again.
 gc.set_threshold(100_000)
@@ -56,11 +54,6 @@ class ByFile(LoadFileScheduling):
 
 def pytest_xdist_make_scheduler(config, log) -> ByFile:
     return ByFile(config, log)
-
-
-def pytest_itemcollected(item: pytest.Item) -> None:
-    if item.get_closest_marker("full"):
-        item.add_marker(pytest.mark.timeout(FULL_TIMEOUT_SECONDS))
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

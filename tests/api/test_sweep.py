@@ -55,7 +55,9 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 @pytest.mark.parametrize(
     "operation", [each.ok() for each in DOCUMENT.get_all_operations()], ids=lambda each: each.label
 )
-@pytest.mark.parametrize("examples", [EXAMPLES, pytest.param(MANY_EXAMPLES, marks=pytest.mark.full)])
+@pytest.mark.parametrize(
+    "examples", [EXAMPLES, pytest.param(MANY_EXAMPLES, marks=[pytest.mark.full, pytest.mark.timeout(3600)])]
+)
 def test_every_answer_is_one_that_the_document_names(operation, examples: int, url: str) -> None:
     @given(st.one_of([operation.as_strategy(generation_mode=mode) for mode in schemathesis.GenerationMode]))
     @settings(max_examples=examples, derandomize=True, suppress_health_check=_SUPPRESSED)

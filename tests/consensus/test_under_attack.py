@@ -206,6 +206,7 @@ def test_it_holds_on_the_store_and_through_restarts_of_it() -> None:
 
 
 @pytest.mark.full
+@pytest.mark.timeout(3600)
 @pytest.mark.parametrize(("machine", "histories"), [(WithinF, HISTORIES), (BeyondF, 2_000), (OnTheStore, 300)])
 def test_it_holds_over_many_histories(machine: type[UnderAttack], histories: int) -> None:
     go_through(machine, histories)

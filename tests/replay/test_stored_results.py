@@ -15,6 +15,7 @@ from incident_commander.bench.diagnoses import diagnose_world, diagnose_worlds
 from incident_commander.bench.practice import practising, watch_one
 from incident_commander.cli.recordings import chosen_recordings
 from incident_commander.replay.case_results import RESULTS_FILE, CaseResults, ending_of
+from incident_commander.sandbox.scenarios import load_scenarios
 
 from ..forked import run_command
 from ..loopback.account import stand_in_recordings
@@ -49,11 +50,15 @@ def test_a_recording_is_what_the_agents_do(run: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    "every", [pytest.param(False, id="sample"), pytest.param(True, id="all", marks=pytest.mark.full)]
+    "scenario",
+    [pytest.param(None, id="sample"), *(pytest.param(each.name, marks=pytest.mark.full) for each in load_scenarios())],
 )
-async def test_the_cases_on_the_demo_page_end_as_stored(every: bool) -> None:
+async def test_the_cases_on_the_demo_page_end_as_stored(scenario: str | None) -> None:
     stored = CaseResults.model_validate_json(RESULTS_FILE.read_bytes())
-    cases = [case for case in stored.cases if every or (case.scenario, case.seed) == SAMPLED_CASE]
+    if scenario is None:
+        cases = [case for case in stored.cases if (case.scenario, case.seed) == SAMPLED_CASE]
+    else:
+        cases = [case for case in stored.cases if case.scenario == scenario]
     assert cases
     async with practising() as commander:
         assert {case.scenario for case in stored.cases} == set(commander.operations.scenario_names()), stale(
@@ -74,6 +79,7 @@ def test_the_calibration_was_measured_on_the_probabilities_that_the_diagnosis_st
 
 
 @pytest.mark.full
+@pytest.mark.timeout(1800)
 def test_the_calibration_on_simulations_is_as_stored() -> None:
     stored = load_report()
     count, first = map(int, re.findall(r"\d+", stored.command))
@@ -84,6 +90,7 @@ def test_the_calibration_on_simulations_is_as_stored() -> None:
 
 
 @pytest.mark.full
+@pytest.mark.timeout(1800)
 @pytest.mark.skipif(not DATA.is_dir(), reason="needs the public data sets in ../shared/data")
 def test_the_calibration_on_public_data_is_as_stored() -> None:
     assert_as_stored(load_report(), calibration.data_halves(DATA))

@@ -47,6 +47,7 @@ def test_the_answer_on_some_deeds_is_that_part_of_the_whole_answer() -> None:
 
 
 @pytest.mark.full
+@pytest.mark.timeout(1800)
 @pytest.mark.parametrize("name", NAMES)
 def test_it_is_so_over_many_seeds(name: str) -> None:
     for seed in range(20):

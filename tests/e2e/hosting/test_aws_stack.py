@@ -90,6 +90,7 @@ def raise_alarm(_api: str) -> str:
     return name
 
 
+@pytest.mark.timeout(1200)
 def test_a_deployed_stage_passes_its_smoke_tests_and_works_in_a_browser(
     browser, stages, pages, postgres, start, tmp_path, port, monkeypatch
 ):

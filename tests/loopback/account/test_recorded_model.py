@@ -13,7 +13,7 @@ from tests.reasoning.model_server import model_server
 
 from .stand_in_recordings import record
 
-pytestmark = [pytest.mark.loopback, pytest.mark.full]
+pytestmark = [pytest.mark.loopback, pytest.mark.full, pytest.mark.timeout(600)]
 CONFIRMED = "database_cascade-3"
 
 

@@ -17,7 +17,7 @@ from .kubelet import Handler, serving
 from .team import IMAGE, SECRET, Team
 from .test_incident import OPERATOR, POLICY, TOKEN, TRUSTED
 
-pytestmark = [pytest.mark.loopback, pytest.mark.full]
+pytestmark = [pytest.mark.loopback, pytest.mark.full, pytest.mark.timeout(2400)]
 
 HOLD = "1m"
 CRASHING = 'kube_pod_container_status_waiting_reason{reason="CrashLoopBackOff"}'

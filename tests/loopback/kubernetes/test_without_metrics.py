@@ -181,6 +181,7 @@ async def test_a_rollback_that_does_not_help_is_taken_back(team: Team) -> None:
 
 
 @pytest.mark.full
+@pytest.mark.timeout(1200)
 def test_a_server_that_is_killed_during_the_checks_finishes_them_in_real_time(team: Team) -> None:
     team.deploy()
     good, began = team.get()["spec"], datetime.now(UTC)
