@@ -6,7 +6,8 @@ import sqlite3
 import pytest
 from playwright.sync_api import expect
 
-from tests.e2e.conftest import Viewer
+from incident_commander.risks.reading import Progress
+from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.views.pages.test_risks import filling_disk
 
@@ -14,21 +15,32 @@ pytestmark = pytest.mark.e2e
 
 
 @pytest.fixture
+def server(tmp_path, port):
+    """A server that has the source of the risks. Without it, the scanner would take them off the list."""
+    server = Server(tmp_path)
+    try:
+        server.start(IC_PROMETHEUS_URL=f"http://127.0.0.1:{port}")
+        yield server
+    finally:
+        server.stop()
+
+
+@pytest.fixture
 def risks(server):
-    """Four risks, stored as a scan stores them."""
+    """Four risks, stored as a scan stores them. The next scan is not due during the test."""
     found = [
         filling_disk(name, 35 + 20 * place) for place, name in enumerate(("orders-db", "search", "cart", "billing"))
     ]
     with contextlib.closing(sqlite3.connect(server.data / "incident-commander.db", 20, isolation_level=None)) as data:
         rows = [(f"risk/open/{each.id}", each.model_dump_json()) for each in found]
+        scan = Progress(tried_at=found[0].at, scanned_at=found[0].at)
+        rows.append((f"risk/progress/{found[0].source}", scan.model_dump_json()))
         data.executemany("INSERT INTO named_values (name, document) VALUES (?, ?)", rows)
-        yield
-        data.execute("DELETE FROM named_values WHERE name LIKE 'risk/open/%'")
 
 
 @pytest.mark.parametrize("width", [390, pytest.param(1440, marks=pytest.mark.full)])
 def test_a_risk_is_snoozed_after_a_sign_in_restored_dismissed_and_fixed(risks, viewer: Viewer, axe, width) -> None:
-    page = viewer.open(f"/ops?q=risks{width}", width=width)
+    page = viewer.open("/ops", width=width)
     rows, first = page.locator("[data-risk]"), page.locator("[data-risk=risk-orders-db]")
     expect(rows).to_have_count(3)
     expect(first).to_contain_text("orders-db's disk will be full in 30 to 40 hours.")
