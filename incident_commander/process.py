@@ -14,8 +14,10 @@ KEEP_ALIVE_SECONDS = 620
 This must exceed the proxy's idle timeout. Otherwise the proxy may send a request just as the connection closes, and
 return a 502. The longest common timeout is 600 seconds (Google's load balancer), and the AWS stack uses 300 seconds.
 """
-STOP_SECONDS = 13.0
-"""How long the server may take to stop before it is killed."""
+STOP_SECONDS = 13
+"""How long the server's worker may take to stop before it is killed."""
+KILL_SECONDS = 20
+"""When the worker's parent is killed too. It must outlive the worker, because a frozen worker cannot end itself."""
 _OPEN_FILES = 10_240
 MOST_CONNECTIONS = _OPEN_FILES - 2_048
 """The maximum number of open connections, including idle ones. Some file descriptors are reserved for other work."""

@@ -14,7 +14,7 @@ from pathlib import Path
 from starlette.types import ASGIApp
 
 from ..domain.settings import read_settings
-from ..process import KEEP_ALIVE_SECONDS, MOST_CONNECTIONS, STOP_SECONDS
+from ..process import KEEP_ALIVE_SECONDS, KILL_SECONDS, MOST_CONNECTIONS, STOP_SECONDS
 from ..ui.hosting.build import BASE_PLACEHOLDER, built_pages, fingerprint, pages_folder
 from ..ui.hosting.cache import cache_folder
 from ..ui.hosting.pending import PendingPages, empty_build
@@ -27,7 +27,7 @@ _WATCH_SECONDS = 0.2
 def serve(host: str, port: int) -> None:
     """Run the server with the current folder's settings until a signal stops it. Missing pages are built meanwhile."""
     # Analysis processes import the main module again, and need neither Granian nor Reflex.
-    from granian.constants import Interfaces
+    from granian.constants import Interfaces, RuntimeModes
     from granian.http import HTTP1Settings
     from granian.log import LogLevels
     from granian.server import Server
@@ -48,6 +48,10 @@ def serve(host: str, port: int) -> None:
         # Granian has no limit for idle time of its own: it waits this long for the next request's headers.
         http1_settings=HTTP1Settings(header_read_timeout=KEEP_ALIVE_SECONDS * 1000),
         backpressure=MOST_CONNECTIONS,
+        # In Granian 2.8, the multi-threaded runtime can deadlock on the GIL if it stops while a WebSocket is closing.
+        runtime_mode=RuntimeModes.st,
+        # A stopping worker waits for every unfinished request, and freezes at its third stop signal.
+        workers_kill_timeout=STOP_SECONDS,
     )
     cache = cache_folder(read_settings())
     is_built = os.path.exists(pages_folder(cache, os.environ))
@@ -59,7 +63,7 @@ def serve(host: str, port: int) -> None:
 
 def _application(build_into: Path | None) -> ASGIApp:
     if (server := multiprocessing.parent_process()) is not None:
-        threading.Thread(target=_stop_after, args=(server.pid,), daemon=True).start()
+        threading.Thread(target=_stop_after, args=(server.pid, STOP_SECONDS), daemon=True).start()
     # The build starts in the worker, because a process that is forked during a build would keep its lock.
     pending = PendingPages(build_into) if build_into else None
 
@@ -78,17 +82,16 @@ def _application(build_into: Path | None) -> ASGIApp:
         return app()
 
 
-def _stop_after(parent: int) -> None:
+def _stop_after(parent: int, seconds: int) -> None:
     """Shut this process down if its parent is killed. Otherwise it would hold the port and block the next start."""
     while os.getppid() == parent:
         time.sleep(_WATCH_SECONDS)
+    signal.alarm(seconds)  # the kernel ends the process then, even if it is frozen or is still loading the application
     os.kill(os.getpid(), signal.SIGTERM)
-    time.sleep(STOP_SECONDS)  # a worker that is still loading the application ignores SIGTERM
-    os.kill(os.getpid(), signal.SIGKILL)
 
 
 if __name__ == "__main__":
-    threading.Thread(target=_stop_after, args=(os.getppid(),), daemon=True).start()
+    threading.Thread(target=_stop_after, args=(os.getppid(), KILL_SECONDS), daemon=True).start()
     gc.set_threshold(100_000)  # for the imports; the app sets its own when it has started
     try:
         serve(os.environ["IC_HOST"], int(os.environ["IC_PORT"]))

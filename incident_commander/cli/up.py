@@ -20,7 +20,7 @@ from ..manual.build import built_manual
 from ..onboarding.origins import program
 from ..operating.data_folder import prepare_data_folder
 from ..operating.preflight import ignored_settings, port_problem, require_startable
-from ..process import STOP_SECONDS
+from ..process import KILL_SECONDS
 from ..store import DatabaseUnusable, check_database, migrate
 from ..ui.hosting.build import built_pages
 from ..ui.hosting.cache import BuildFailed, cache_folder
@@ -126,7 +126,7 @@ def _forward_signals(server: "subprocess.Popen[bytes]") -> None:
     """
 
     def stop(signum: int, frame: object) -> None:
-        for seconds, tell in ((HEARD_SECONDS, server.terminate), (STOP_SECONDS, server.kill)):
+        for seconds, tell in ((HEARD_SECONDS, server.terminate), (KILL_SECONDS, server.kill)):
             timer = threading.Timer(seconds, tell)
             timer.daemon = True
             timer.start()

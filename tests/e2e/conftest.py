@@ -75,10 +75,17 @@ class Server:
 
     def kill_launcher(self) -> None:
         """Kill only the process of `up`, and wait until the processes that it started have ended."""
-        running = self._running
-        os.kill(running.pid, signal.SIGKILL)
-        wait_until(lambda: not running.members(), 120, "the server to stop")
-        running.stop()
+        os.kill(self._running.pid, signal.SIGKILL)
+        self.wait_until_ended()
+        self._running.stop()
+
+    def interrupt(self) -> None:
+        """Send the signal of Ctrl-C to all of its processes, without waiting for them."""
+        os.killpg(self._running.pid, signal.SIGINT)
+
+    def wait_until_ended(self) -> None:
+        """Wait until none of its processes is left."""
+        wait_until(lambda: not self._running.members(), 120, "the server to stop")
 
     def stop(self) -> None:
         """End it as Ctrl-C would."""

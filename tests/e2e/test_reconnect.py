@@ -1,5 +1,6 @@
 """A server that dies and comes back: an open page says so, and goes on by itself."""
 
+import socket
 from uuid import uuid4
 
 import pytest
@@ -33,5 +34,16 @@ def test_the_server_can_be_started_again_after_only_its_launcher_was_killed(serv
     server.stop()
     server.start_with_launcher()
     server.kill_launcher()
+    server.start()
+    assert server.get("/health").status_code == 200
+
+
+def test_ctrl_c_ends_every_process_although_a_client_never_finishes_its_request(server: Server) -> None:
+    with socket.create_connection(("127.0.0.1", server.port), 120) as client:
+        headers = "Host: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: 100\r\nExpect: 100-continue"
+        client.sendall(f"POST /api/alerts/alertmanager HTTP/1.1\r\n{headers}\r\n\r\n".encode())
+        assert client.recv(100).startswith(b"HTTP/1.1 100 Continue")
+        server.interrupt()
+        server.wait_until_ended()
     server.start()
     assert server.get("/health").status_code == 200
