@@ -7,8 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-import httpx
-
+from .. import http_client
 from ..running import ProcessGroup, free_port
 
 
@@ -30,7 +29,7 @@ def provider_for(pages, folder):
     script = shutil.copy(Path(__file__).with_suffix(".mjs"), folder)
     provider = ProcessGroup(["node", script, str(port), f"{pages}/ops/account"], log=folder / "log", env=env)
     try:
-        provider.wait_until(lambda: httpx.get(f"http://127.0.0.1:{port}/jwks").is_success, 60, "the provider")
+        provider.wait_until(lambda: http_client.get(f"http://127.0.0.1:{port}/jwks").is_success, 60, "the provider")
         yield f"http://127.0.0.1:{port}"
     finally:
         provider.stop()

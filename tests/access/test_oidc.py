@@ -4,6 +4,8 @@ import httpx
 import pytest
 from joserfc import jwk, jwt
 
+from tests import http_client
+
 from .provider import provider_for
 from .team import URL, name_of, team_in
 
@@ -26,7 +28,7 @@ async def at_provider(client, subject, changed=None, **claims):
     """Sign in at the provider, and return the parameters with which it sends the browser back."""
     url = httpx.URL((await client.post("/api/session/oidc")).json()["url"])
     assert url.params["code_challenge_method"] == "S256"
-    async with httpx.AsyncClient() as browser:
+    async with httpx.AsyncClient(timeout=http_client.HUNG_AFTER_SECONDS) as browser:
         await browser.put(url.join("/person"), json={"sub": subject, "email": "grace@example.com"} | claims)
         url = url.copy_merge_params(changed or {})
         while not str(url).startswith(f"{URL}/ops/account?"):
@@ -96,7 +98,7 @@ async def test_an_invitation_needs_no_userinfo_and_no_other_address_verifies_it(
 
 async def test_a_signed_userinfo_answer_counts_only_with_the_providers_key(tmp_path, issuer):
     claims = {"sub": "1", "iss": issuer, "aud": "signed", "email": "grace@example.com", "groups": ["sre"]}
-    async with httpx.AsyncClient() as browser:
+    async with httpx.AsyncClient(timeout=http_client.HUNG_AFTER_SECONDS) as browser:
         kid = (await browser.get(f"{issuer}/jwks")).json()["keys"][0]["kid"]
     forged = jwt.encode({"alg": "RS256", "kid": kid}, claims, jwk.RSAKey.generate_key(2048))
     async with team_in(tmp_path, oidc_issuer=issuer, **CLIENT | {"oidc_client_id": "signed"}) as team:

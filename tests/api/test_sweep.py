@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import httpx
 import pytest
 import schemathesis
 from hypothesis import HealthCheck, given, settings
@@ -14,6 +13,7 @@ from schemathesis.checks import CheckFunction
 from schemathesis.specs.openapi.checks import negative_data_rejection, positive_data_acceptance
 
 from incident_commander.store import Database
+from tests import http_client
 from tests.api.acting import ACTING
 from tests.api.operations import MockedOperations
 from tests.api.served import api_over
@@ -47,7 +47,7 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     env = {**os.environ, "IC_DATA_DIR": str(folder / "data")}
     with ForkedGroup(command, log=folder / "log", env=env) as group:
         url = f"http://127.0.0.1:{port}"
-        group.wait_until(lambda: httpx.get(f"{url}/health").status_code == 200, START_SECONDS, "the doors")
+        group.wait_until(lambda: http_client.get(f"{url}/health").status_code == 200, START_SECONDS, "the doors")
         yield url
 
 

@@ -13,6 +13,7 @@ from incident_commander.bench.process_group import processes
 from incident_commander.cli.server import fingerprint, serve
 from incident_commander.operating.preflight import port_problem
 from incident_commander.ui.hosting.cache import locked
+from tests import http_client
 from tests.running import ProcessGroup, free_port, wait_until
 
 
@@ -73,7 +74,7 @@ def test_every_process_ends_if_up_and_its_child_are_killed(tmp_path, is_ready):
     with (
         locked(cache / "tools/build.lock"),  # so that no pages are built
         ProcessGroup(command, log=tmp_path / "log", cwd=tmp_path, env=env) as up,
-        httpx.Client() as client,  # its connection stays open
+        httpx.Client(timeout=http_client.HUNG_AFTER_SECONDS) as client,  # its connection stays open
     ):
         server = up.wait_until(lambda: child_of(up.pid), 120, "the server")
         up.wait_until(lambda: child_of(server), 120, "the worker")

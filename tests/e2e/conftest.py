@@ -12,6 +12,7 @@ import httpx
 import pytest
 from playwright.sync_api import Browser, ConsoleMessage, Error, Page, expect, sync_playwright
 
+from tests import http_client
 from tests.api.acting import ACTING, TOKEN
 from tests.forked import ForkedGroup
 from tests.running import REPOSITORY, ProcessGroup, free_port, require_program, wait_until
@@ -94,15 +95,15 @@ class Server:
 
     def post(self, path: str, body: object) -> httpx.Response:
         """Post JSON to it."""
-        return httpx.post(f"{self.url}{path}", json=body, timeout=20)
+        return http_client.post(f"{self.url}{path}", json=body)
 
     def act(self, method: str, path: str, body: object) -> httpx.Response:
         """Send JSON to it as an operator."""
-        return httpx.request(method, f"{self.url}{path}", json=body, headers=ACTING, timeout=20)
+        return http_client.request(method, f"{self.url}{path}", json=body, headers=ACTING)
 
     def get(self, path: str) -> httpx.Response:
         """Ask it for something."""
-        return httpx.get(f"{self.url}{path}", timeout=20, follow_redirects=True)
+        return http_client.get(f"{self.url}{path}", follow_redirects=True)
 
     def _serves(self) -> bool:
         return self.get("/ops").status_code == 200 and self.get("/health").status_code == 200

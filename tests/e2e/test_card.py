@@ -7,7 +7,6 @@ from dataclasses import replace
 from types import SimpleNamespace
 from zoneinfo import ZoneInfo
 
-import httpx
 import pytest
 import uvicorn
 from anyio.from_thread import start_blocking_portal
@@ -17,6 +16,7 @@ from incident_commander.paging.channels.channel import Channel
 from incident_commander.paging.channels.message import fitted
 from incident_commander.response.stage_context import load_record
 from incident_commander.telemetry.unconfigured import live_environment
+from tests import http_client
 from tests.access.team import PASSWORD
 from tests.actions.sites import Hands
 from tests.agents.shop import OVERLOADED
@@ -95,7 +95,7 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
             return page.locator("body").inner_text()
 
         link = re.search(r"http\S+", wait_until(lambda: night.bodies, 60, "a page")[0]).group()
-        bare = wait_until(lambda: httpx.get(f"{link}?review=true").text, 60, "the card")
+        bare = wait_until(lambda: http_client.get(f"{link}?review=true").text, 60, "the card")
         assert ("<figure>" in bare, "Approve as" in bare, "Escalates to" in bare) == (False, False, False)
         assert "Sign in to approve" in bare
 

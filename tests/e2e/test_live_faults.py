@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
-import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
 from incident_commander.domain.ballot import VOTERS
+from tests import http_client
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import sign_in
 from tests.e2e.test_pages import alert_body
@@ -54,7 +54,7 @@ def test_without_the_token_nothing_is_changed(honest: Server, viewer: Viewer) ->
     expect(page.locator("#sign-in-refusal")).not_to_be_empty()
     expect(page.locator("#live-form")).to_have_count(0)
     body = {"fault": "lie", "reason": "nobody may"}
-    assert httpx.put(f"{honest.url}/api/faults/detection", json=body, timeout=20).status_code == 401
+    assert http_client.put(f"{honest.url}/api/faults/detection", json=body).status_code == 401
     assert honest.get("/api/faults").json() == {"faults": {}}
     assert ["401" in error for error in viewer.errors] == [True]
 

@@ -1,9 +1,9 @@
 """An installation that is closed to visitors: invitation, roles, single sign-on and revocation in a browser."""
 
-import httpx
 import pytest
 from playwright.sync_api import expect
 
+from tests import http_client
 from tests.access.provider import provider_for
 from tests.access.team import PASSWORD
 from tests.access.test_rights import handlers
@@ -65,11 +65,11 @@ def test_from_an_invitation_to_a_revocation(issuer, server, viewer, axe):
     press(tab).get_by_label("read").check()
     press(tab, "Create token")
     token = {"Authorization": f"Bearer {tab.locator('#secret code').inner_text()}"}
-    assert httpx.get(f"{server.url}/api/session", headers=token).json()["rights"] == {"read": ["checkout"]}
+    assert http_client.get(f"{server.url}/api/session", headers=token).json()["rights"] == {"read": ["checkout"]}
 
     press(admin, "Revoke", "Revoke access")
     expect(page.locator("#closed")).to_contain_text("Sign in to see this page")
-    assert httpx.get(f"{server.url}/api/incidents", headers=token).status_code == 401
+    assert http_client.get(f"{server.url}/api/incidents", headers=token).status_code == 401
     assert viewer.errors == []
 
 
@@ -81,7 +81,7 @@ def test_a_visitor_is_sent_nothing_until_a_single_sign_on_leads_back_to_the_page
         expect(page.locator("#closed")).to_be_visible()
     assert "Sign in to do this" in page.evaluate(BY_NAME, handlers()["ControlState.throw_kill_switch"])
     assert "billing" not in "".join(frames)
-    httpx.put(f"{issuer}/person", json={"sub": "7", "email": "alan@example.com", "groups": ["sre"]})
+    http_client.put(f"{issuer}/person", json={"sub": "7", "email": "alan@example.com", "groups": ["sre"]})
     press(page, "Sign in", "Continue with single sign-on")
     expect(page.locator("[data-incident]")).to_have_count(2)
     assert page.url.endswith("/ops?q=down")

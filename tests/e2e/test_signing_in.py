@@ -2,10 +2,10 @@
 
 from uuid import uuid4
 
-import httpx
 import pytest
 from playwright.sync_api import expect
 
+from tests import http_client
 from tests.access.provider import provider_for
 from tests.access.team import PASSWORD
 from tests.e2e.operators import press, sign_in
@@ -32,7 +32,7 @@ def test_the_chosen_action_continues_after_a_sign_in_but_not_after_cancelling(se
 @pytest.fixture
 def single_sign_on(server, viewer, tmp_path):
     with provider_for(server.url, tmp_path) as issuer:
-        httpx.put(f"{issuer}/person", json={"sub": "7", "email": "alan@example.com", "groups": ["sre"]})
+        http_client.put(f"{issuer}/person", json={"sub": "7", "email": "alan@example.com", "groups": ["sre"]})
         server.stop()
         server.start(
             IC_DATA_DIR=str(tmp_path / "data"),

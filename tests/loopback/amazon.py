@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 
 import httpx
 
+from .. import http_client
 from ..running import ProcessGroup, free_port
 
 READY_SECONDS = 180.0
@@ -26,7 +27,9 @@ class SnsOfMoto:
         region = asked.netloc.split(".")[1]
         # moto finds the service and its region by a request's signature, not by its host.
         signed = {"Authorization": f"AWS4-HMAC-SHA256 Credential=test/20260101/{region}/sns/aws4_request, Signature=0"}
-        async with httpx.AsyncClient(base_url=self._url, headers=signed) as client:
+        async with httpx.AsyncClient(
+            base_url=self._url, headers=signed, timeout=http_client.HUNG_AFTER_SECONDS
+        ) as client:
             return (await client.get(asked.path)).raise_for_status().content
 
     async def confirm(self, url: str) -> None:
@@ -46,5 +49,5 @@ def amazon(folder: Path, **settings: str) -> Iterator[str]:
     url = f"http://127.0.0.1:{port}"
     command: list[str | Path] = [Path(sys.executable).with_name("moto_server"), "-H", "127.0.0.1", "-p", str(port)]
     with ProcessGroup(command, log=folder / "log", cwd=folder, env={**os.environ, **settings}) as group:
-        group.wait_until(lambda: httpx.get(f"{url}/moto-api/", timeout=2).is_success, READY_SECONDS, "moto")
+        group.wait_until(lambda: http_client.get(f"{url}/moto-api/", timeout=2).is_success, READY_SECONDS, "moto")
         yield url

@@ -7,8 +7,7 @@ from itertools import product
 from pathlib import Path
 from urllib.parse import urlsplit
 
-import httpx
-
+from .. import http_client
 from ..http_server import QuietHandler, http_server
 from ..running import wait_until
 from .monitoring import Server, prometheus
@@ -75,12 +74,12 @@ def scraped(folder: Path, jobs: Jobs, routes: int = 13, customers: int = 110_000
 
 def own_metric(server: Server, name: str) -> float:
     """Return the sum of the series that start with `name` in the metrics that Prometheus exposes about itself."""
-    lines = httpx.get(f"{server.url}/metrics", timeout=60).text.splitlines()
+    lines = http_client.get(f"{server.url}/metrics").text.splitlines()
     return sum(float(line.rpartition(" ")[2]) for line in lines if line.startswith(name))
 
 
 def _targets_up(server: Server) -> int:
-    answer = httpx.get(f"{server.url}/api/v1/query", params={"query": "sum(up) or vector(0)"}, timeout=60)
+    answer = http_client.get(f"{server.url}/api/v1/query", params={"query": "sum(up) or vector(0)"})
     return int(answer.raise_for_status().json()["data"]["result"][0]["value"][1])
 
 

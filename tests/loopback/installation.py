@@ -8,12 +8,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-import httpx
 from starlette.types import Receive, Scope, Send
 
 from incident_commander.composition import build, running
 from incident_commander.domain.settings import Settings
 
+from .. import http_client
 from ..forked import ForkedGroup
 from ..running import ProcessGroup, free_port
 from .amazon import SnsOfMoto
@@ -64,5 +64,5 @@ def processes(folder: Path, moto: str = "", port: int = 0, **settings: str) -> I
     kept = {name: value for name, value in os.environ.items() if not name.startswith("IC_")}
     env = {**kept, "IC_DATA_DIR": str(folder / "data"), "MOTO_URL": moto, **settings}
     with ForkedGroup(command, log=folder / "log", env=env) as group:
-        group.wait_until(lambda: httpx.get(f"{url}/health").status_code == 200, START_SECONDS, "the installation")
+        group.wait_until(lambda: http_client.get(f"{url}/health").status_code == 200, START_SECONDS, "the installation")
         yield url, group

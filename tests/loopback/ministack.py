@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-import httpx
 import pytest
 
+from .. import http_client
 from ..running import REPOSITORY, ProcessGroup, free_port
 
 PROGRAM = REPOSITORY / ".data" / "ministack" / "bin" / "ministack"
@@ -25,5 +25,5 @@ def ministack(folder: Path) -> Iterator[str]:
     # It would listen on every address.
     env = {**os.environ, "BIND_HOST": "127.0.0.1", "GATEWAY_PORT": str(port), "HOME": str(folder)}
     with ProcessGroup([PROGRAM], log=folder / "log", cwd=folder, env=env) as group:
-        group.wait_until(lambda: httpx.get(f"{url}/_ministack/health").is_success, READY_SECONDS, "ministack")
+        group.wait_until(lambda: http_client.get(f"{url}/_ministack/health").is_success, READY_SECONDS, "ministack")
         yield url

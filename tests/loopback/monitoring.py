@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
-import httpx
 from pydantic import JsonValue
 
+from .. import http_client
 from ..running import ProcessGroup, free_port, require_program
 
 READY_SECONDS = 180.0
@@ -74,7 +74,7 @@ def alertmanager(folder: Path, webhook: str = "", pagerduty: str = "", text: str
         "--log.level=warn",
     ]
     with ProcessGroup(command, log=folder / "log", cwd=folder) as group:
-        group.wait_until(lambda: httpx.get(f"{url}/-/ready", timeout=1).is_success, READY_SECONDS, "Alertmanager")
+        group.wait_until(lambda: http_client.get(f"{url}/-/ready", timeout=1).is_success, READY_SECONDS, "Alertmanager")
         yield Server(url, group)
 
 
@@ -162,7 +162,7 @@ def prometheus(
         "--log.level=warn",
     ]
     with ProcessGroup(command, log=folder / "log", cwd=folder) as group:
-        group.wait_until(lambda: httpx.get(f"{url}/-/ready", timeout=1).is_success, READY_SECONDS, "Prometheus")
+        group.wait_until(lambda: http_client.get(f"{url}/-/ready", timeout=1).is_success, READY_SECONDS, "Prometheus")
         yield Server(url, group)
 
 

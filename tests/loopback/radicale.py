@@ -7,8 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-import httpx
-
+from .. import http_client
 from ..paging.schedules.teams import event, ics
 from ..running import ProcessGroup, free_port, require_program
 
@@ -35,7 +34,7 @@ class Radicale:
 
     def change(self, name: str) -> None:
         body = ics("PRODID:-//Shop//Shifts//EN", CHANGES[name])
-        httpx.put(f"{self.url}{CALENDAR}shift.ics", content=body, auth=LOGIN, timeout=60).raise_for_status()
+        http_client.put(f"{self.url}{CALENDAR}shift.ics", content=body, auth=LOGIN).raise_for_status()
 
 
 @contextmanager
@@ -59,15 +58,15 @@ def radicale(folder: Path) -> Iterator[Radicale]:
         ProcessGroup(command, log=folder / "radicale.log", cwd=folder, env={"PATH": os.defpath}) as server,
         ProcessGroup(nginx, log=folder / "nginx.log", cwd=folder, env={"PATH": os.defpath}) as proxy,
     ):
-        proxy.wait_until(lambda: httpx.get(f"http://{front}{PATHS[1]}").is_redirect, 120, "nginx")
-        server.wait_until(lambda: httpx.get(f"http://{host}/"), 120, "Radicale")
-        httpx.request("MKCALENDAR", f"http://{host}{CALENDAR}", auth=LOGIN, timeout=60).raise_for_status()
+        proxy.wait_until(lambda: http_client.get(f"http://{front}{PATHS[1]}").is_redirect, 120, "nginx")
+        server.wait_until(lambda: http_client.get(f"http://{host}/"), 120, "Radicale")
+        http_client.request("MKCALENDAR", f"http://{host}{CALENDAR}", auth=LOGIN).raise_for_status()
         yield Radicale(f"http://{front}")
 
 
 def record() -> None:
     def answer(url: str, login: tuple[str, str] | None) -> dict:
-        got = httpx.get(url, auth=login)
+        got = http_client.get(url, auth=login)
         headers = {
             name: got.headers[name] for name in ("content-type", "location", "www-authenticate") if name in got.headers
         }

@@ -9,12 +9,12 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-import httpx
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
+from .. import http_client
 from ..forked import ForkedGroup
 from ..running import free_port
 
@@ -45,7 +45,7 @@ def secure_doors(folder: Path) -> Iterator[SecureDoors]:
     doors = SecureDoors(f"https://127.0.0.1:{port}", ssl.create_default_context(cafile=certificate))
     with ForkedGroup(command, log=folder / "log", env=env) as group:
         group.wait_until(
-            lambda: httpx.get(f"{doors.url}/health", verify=doors.trust).is_success, READY_SECONDS, "the doors"
+            lambda: http_client.get(f"{doors.url}/health", verify=doors.trust).is_success, READY_SECONDS, "the doors"
         )
         yield doors
 

@@ -6,6 +6,7 @@ import pytest
 from incident_commander.paging.channels import Channel, Message
 from incident_commander.paging.channels.answers import Refusal
 
+from .. import http_client
 from ..paging.test_delivery import acknowledgeable, with_ana
 from ..running import REPOSITORY, ProcessGroup, free_port
 
@@ -27,7 +28,7 @@ def ntfy(tmp_path, request):
     address = f"127.0.0.1:{free_port()}"
     command = [program("ntfy"), "serve", f"--listen-http={address}", *getattr(request, "param", ())]
     with ProcessGroup(command, log=tmp_path / "ntfy.log") as server:
-        server.wait_until(lambda: httpx.get(f"http://{address}/v1/health").is_success, 60, "ntfy")
+        server.wait_until(lambda: http_client.get(f"http://{address}/v1/health").is_success, 60, "ntfy")
         yield address
 
 
@@ -40,18 +41,18 @@ def mailpit(tmp_path):
         "--disable-version-check",
     ]  # fmt: skip
     with ProcessGroup(command, log=tmp_path / "mailpit.log", env={"MP_SMTP_AUTH": "pager:s3cret"}) as server:
-        server.wait_until(lambda: httpx.get(f"http://{api}/readyz").is_success, 60, "Mailpit")
+        server.wait_until(lambda: http_client.get(f"http://{api}/readyz").is_success, 60, "Mailpit")
         yield smtp, f"http://{api}/api/v1"
 
 
 def published(address):
-    lines = httpx.get(f"http://{address}/on-call/json?poll=1").text.split("\n")
+    lines = http_client.get(f"http://{address}/on-call/json?poll=1").text.split("\n")
     return [httpx.Response(200, text=line).json() for line in lines if line]
 
 
 def mails(api):
-    listed = httpx.get(f"{api}/messages").json()["messages"]
-    return [httpx.get(f"{api}/message/{each['ID']}").json() for each in listed]
+    listed = http_client.get(f"{api}/messages").json()["messages"]
+    return [http_client.get(f"{api}/message/{each['ID']}").json() for each in listed]
 
 
 def mail_url(smtp, password="s3cret", to="ana@example.com"):

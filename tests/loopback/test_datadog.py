@@ -17,6 +17,7 @@ from incident_commander.domain.telemetry import FloatArray, MetricSeries, Window
 from incident_commander.sandbox.signals.logs import lines
 from incident_commander.sandbox.world import DAY_SECONDS, World
 
+from .. import http_client
 from ..running import wait_until
 from ..telemetry.datadog.organisation import QUERY, SECOND
 from ..telemetry.json_server import Reply, Request, json_server
@@ -125,8 +126,8 @@ def test_a_real_incident_is_diagnosed_from_datadog_and_opensearch(logs: httpx.Cl
             }
             posted(f"{url}/api/v2/alerts", [alert])
             ended = wait_until(lambda: ended_incident(url), 300, "the end of the incident")
-            events = Timeline.model_validate(httpx.get(f"{url}/api/incidents/{ended.id}/timeline").json()).events
-            health = httpx.get(f"{url}/health").raise_for_status().json()["dependencies"]
+            events = Timeline.model_validate(http_client.get(f"{url}/api/incidents/{ended.id}/timeline").json()).events
+            health = http_client.get(f"{url}/health").raise_for_status().json()["dependencies"]
 
     diagnosis = Diagnosis.model_validate(one(events, "diagnosis.made").payload)
     assert diagnosis.cause is not None, diagnosis.next_question

@@ -7,9 +7,9 @@ import sys
 from pathlib import Path
 from shutil import copytree, ignore_patterns
 
-import httpx
 import pytest
 
+from .. import http_client
 from ..running import REPOSITORY, ProcessGroup, free_port, require_program, wait_until
 
 pytestmark = pytest.mark.loopback
@@ -40,7 +40,7 @@ def test_it_refuses_a_used_port_and_an_unsigned_request_and_stops_on_sigterm(sho
         second = subprocess.run(up, capture_output=True, text=True)
         assert "Choose another with --storefront-port." in second.stderr
         rollback = {"action": "rollback", "service": "checkout"}
-        assert httpx.post(f"http://127.0.0.1:{ports['deployer']}/runbook", json=rollback, timeout=60).status_code == 403
+        assert http_client.post(f"http://127.0.0.1:{ports['deployer']}/runbook", json=rollback).status_code == 403
 
         os.kill(running.pid, signal.SIGTERM)
         wait_until(lambda: not running.members(), 120, "every process to stop")

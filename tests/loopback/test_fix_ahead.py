@@ -4,11 +4,11 @@ import sys
 from contextlib import ExitStack
 from pathlib import Path
 
-import httpx
 import pytest
 
 from incident_commander.domain.incident import Incident
 
+from .. import http_client
 from ..running import REPOSITORY, ProcessGroup, free_port, wait_until
 from .installation import installation
 from .monitoring import prometheus
@@ -50,17 +50,19 @@ def test_a_leak_is_found_by_the_scan_and_fixed_after_approval_without_an_alert(t
         url = stack.enter_context(installation(tmp_path / "commander", **told, IC_RISK_SCAN_MINUTES="0.25"))
 
         def leaks() -> list[dict]:
-            return [each for each in httpx.get(f"{url}/api/risks").json()["risks"] if each["kind"] == "descriptors"]
+            return [
+                each for each in http_client.get(f"{url}/api/risks").json()["risks"] if each["kind"] == "descriptors"
+            ]
 
         (risk,) = wait_until(leaks, 150, "the risk")
-        started = [httpx.post(f"{url}/api/risks/{risk['id']}/fix", headers=OPERATOR, timeout=60) for _ in range(2)]
+        started = [http_client.post(f"{url}/api/risks/{risk['id']}/fix", headers=OPERATOR) for _ in range(2)]
         fix, again = (Incident.model_validate(each.raise_for_status().json()) for each in started)
         asked = wait_until(lambda: question(url) or ended(url, fix), 60, "the approval request")
         assert (asked.get("action"), asked.get("target"), again.id) == ("restart", "orders", fix.id), asked
         assert running.restarts == []
         approve(url, asked)
         end = wait_until(lambda: ended(url, fix), 400, "the end of the verification")
-        happened, incidents = timeline(url, fix), httpx.get(f"{url}/api/incidents").json()["incidents"]
+        happened, incidents = timeline(url, fix), http_client.get(f"{url}/api/incidents").json()["incidents"]
     assert (end["to"], len(running.restarts), incidents) == ("resolved", 1, []), end
     judged = [event.payload for event in happened if event.kind == "check.judged"]
     assert [(each["check"].get("risk"), each["met"]) for each in judged] == [("forecast", True), (None, True)]

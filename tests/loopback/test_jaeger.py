@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-import httpx
 import pytest
 
+from .. import http_client
 from ..running import REPOSITORY, ProcessGroup, free_port
 from ..telemetry.recorded import recording
 from ..telemetry.traces import test_jaeger
@@ -37,13 +37,15 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
     def stored() -> int:
         asked = ({"service": name, "start": "1", "limit": "999"} for name in ("gateway", "nightly"))
-        answers = (httpx.get(f"{query}/jaeger/api/traces", params=each).json() for each in asked)
+        answers = (http_client.get(f"{query}/jaeger/api/traces", params=each).json() for each in asked)
         return sum(len(trace["spans"]) for answer in answers for trace in answer["data"])
 
     log = tmp_path_factory.mktemp("jaeger") / "log"
     with ProcessGroup(command, log=log, env={"JAEGER_DISABLED": "true"}) as server:  # no traces of itself
-        server.wait_until(lambda: httpx.post(f"{collector}/api/v2/spans", json=[]).is_success, START_SECONDS, "Jaeger")
-        httpx.post(f"{collector}/api/v2/spans", json=spans, timeout=START_SECONDS).raise_for_status()
+        server.wait_until(
+            lambda: http_client.post(f"{collector}/api/v2/spans", json=[]).is_success, START_SECONDS, "Jaeger"
+        )
+        http_client.post(f"{collector}/api/v2/spans", json=spans, timeout=START_SECONDS).raise_for_status()
         server.wait_until(lambda: stored() == len(spans), START_SECONDS, "Jaeger to store the spans")
         with recording(query, RECORDING) as proxy:
             yield proxy

@@ -4,11 +4,11 @@ import json
 from contextlib import contextmanager
 from pathlib import Path
 
-import httpx
 import pytest
 
 from incident_commander.reasoning.endpoints.check import check_endpoint
 
+from .. import http_client
 from ..reasoning.conftest import database  # noqa: F401 - a fixture
 from ..reasoning.endpoints import ASKED, services_of, turn
 from ..reasoning.incident import OVERVIEW, TELEMETRY_TOOLS
@@ -36,7 +36,7 @@ def llama_server(folder: Path, *flags: str):
     command = [str(INSTALLED / "bin/llama-server"), "--model", str(WEIGHTS), "--host", "127.0.0.1", "--port", str(port)]
     command += ["--threads", "1", "--parallel", "1", "--ctx-size", "4096", "--api-key", KEY, *flags]
     with ProcessGroup(command, log=folder / "llama.log") as server:
-        server.wait_until(lambda: httpx.get(f"http://127.0.0.1:{port}/health").is_success, 120, "llama.cpp")
+        server.wait_until(lambda: http_client.get(f"http://127.0.0.1:{port}/health").is_success, 120, "llama.cpp")
         yield ModelServer(script=None, url=f"http://127.0.0.1:{port}")
 
 

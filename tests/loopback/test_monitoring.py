@@ -3,9 +3,9 @@
 from datetime import UTC, datetime
 from pathlib import Path
 
-import httpx
 from pydantic import JsonValue
 
+from .. import http_client
 from ..running import wait_until
 from .monitoring import Rule, alertmanager, prometheus
 from .receiver import Receiver, receiving
@@ -31,9 +31,9 @@ def webhooks(receiver: Receiver, status: str) -> list[dict[str, JsonValue]]:
 def test_alertmanager_delivers_a_posted_alert_and_its_resolution_by_webhook(tmp_path: Path) -> None:
     with receiving() as receiver, alertmanager(tmp_path / "am", f"{receiver.url}/hook") as server:
         alert = {"labels": LABELS, "annotations": {"summary": "errors"}, "startsAt": datetime.now(UTC).isoformat()}
-        httpx.post(f"{server.url}/api/v2/alerts", json=[alert]).raise_for_status()
+        http_client.post(f"{server.url}/api/v2/alerts", json=[alert]).raise_for_status()
         firing = wait_until(lambda: webhooks(receiver, "firing"), 30, "the firing webhook")[0]
-        httpx.post(
+        http_client.post(
             f"{server.url}/api/v2/alerts", json=[{**alert, "endsAt": datetime.now(UTC).isoformat()}]
         ).raise_for_status()
         resolved = wait_until(lambda: webhooks(receiver, "resolved"), 30, "the resolved webhook")[0]

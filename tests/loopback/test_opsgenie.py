@@ -8,6 +8,7 @@ import httpx
 import opsgenie_sdk
 import pytest
 
+from .. import http_client
 from ..running import wait_until
 from .monitoring import alertmanager
 from .secure_doors import SecureDoors, secure_doors
@@ -93,7 +94,7 @@ def test_alertmanager_opens_updates_and_closes_an_alert_and_pings_a_heartbeat(se
     with alertmanager(tmp_path / "alertmanager", text=json.dumps(config)) as notifier:
 
         def post(*labels, **times):
-            httpx.post(f"{notifier.url}/api/v2/alerts", json=[{"labels": each, **times} for each in labels])
+            http_client.post(f"{notifier.url}/api/v2/alerts", json=[{"labels": each, **times} for each in labels])
 
         post(mild, {"alertname": "Watchdog"})
         (incident,) = wait_until(lambda: incidents(api, "cart"), PATIENCE_SECONDS, "an incident")
@@ -105,5 +106,5 @@ def test_alertmanager_opens_updates_and_closes_an_alert_and_pings_a_heartbeat(se
         heartbeat = f"/v2/heartbeats/prometheus?apiKey={KEY}"
         wait_until(lambda: api.get(heartbeat).is_success, PATIENCE_SECONDS, "a ping")
         api.delete(heartbeat)
-        metrics = httpx.get(f"{notifier.url}/metrics").text
+        metrics = http_client.get(f"{notifier.url}/metrics").text
     assert 'alertmanager_notification_requests_failed_total{integration="opsgenie"} 0' in metrics

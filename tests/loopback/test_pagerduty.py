@@ -11,6 +11,7 @@ import pytest
 from incident_commander.api.incidents import IncidentDetail, IncidentPage, Timeline
 from incident_commander.domain.incident import Incident
 
+from .. import http_client
 from ..running import wait_until
 from .installation import installation
 from .monitoring import ROUTING_KEY, Rule, alertmanager, prometheus
@@ -28,7 +29,7 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureDoors]:
 
 @pytest.fixture
 def doors(secure: SecureDoors) -> Iterator[httpx.Client]:
-    with httpx.Client(base_url=secure.url, verify=secure.trust) as doors:
+    with httpx.Client(base_url=secure.url, verify=secure.trust, timeout=http_client.HUNG_AFTER_SECONDS) as doors:
         yield doors
 
 
@@ -77,7 +78,10 @@ def test_the_official_client_hears_what_is_wrong_and_what_to_do(client: pagerdut
 @pytest.mark.full
 def test_one_alert_by_webhook_pagerduty_and_prometheus_is_one_incident_with_three_sources(tmp_path: Path) -> None:
     rule = Rule("HighErrorRatio", "error_ratio > 0.1", "1s", {"severity": "critical"}, {"summary": "one in two fails"})
-    with installation(tmp_path / "installation", "") as url, httpx.Client(base_url=url) as doors:
+    with (
+        installation(tmp_path / "installation", "") as url,
+        httpx.Client(base_url=url, timeout=http_client.HUNG_AFTER_SECONDS) as doors,
+    ):
         by_webhook, by_pagerduty = f"{url}/api/alerts/alertmanager", f"{url}/v2/enqueue"
         with receiving() as company, alertmanager(tmp_path / "alertmanager", by_webhook, by_pagerduty) as notifier:
             company.exposition = 'error_ratio{service="checkout"} 0.5\n'

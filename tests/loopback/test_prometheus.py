@@ -20,6 +20,7 @@ from incident_commander.sandbox.topology import load_company
 from incident_commander.sandbox.world import DAY_SECONDS, HISTORY_SECONDS, World
 from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSource
 
+from .. import http_client
 from ..running import wait_until
 from .installation import installation
 from .monitoring import prometheus
@@ -46,13 +47,13 @@ def practising(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 def posted(url: str, body: object) -> httpx.Response:
-    return httpx.post(url, json=body, timeout=60).raise_for_status()
+    return http_client.post(url, json=body).raise_for_status()
 
 
 def wait_for_samples(url: str, run: str) -> None:
     def enough() -> bool:
         query = f'min(count_over_time(request_rate{{practice_run="{run}"}}[5m]))'
-        answer = httpx.get(f"{url}/api/v1/query", params={"query": query}).json()["data"]["result"]
+        answer = http_client.get(f"{url}/api/v1/query", params={"query": query}).json()["data"]["result"]
         return bool(answer) and float(answer[0]["value"][1]) >= ENOUGH + 2
 
     wait_until(enough, 60, "enough scrapes")
@@ -130,8 +131,8 @@ def test_a_real_incident_is_diagnosed_from_what_prometheus_has(tmp_path: Path) -
         }
         posted(f"{url}/api/v2/alerts", [alert])
         ended = wait_until(lambda: ended_incident(url), 120, "the end of the incident")
-        events = Timeline.model_validate(httpx.get(f"{url}/api/incidents/{ended.id}/timeline").json()).events
-        health = httpx.get(f"{url}/health").raise_for_status().json()["dependencies"]
+        events = Timeline.model_validate(http_client.get(f"{url}/api/incidents/{ended.id}/timeline").json()).events
+        health = http_client.get(f"{url}/health").raise_for_status().json()["dependencies"]
 
     diagnosis = Diagnosis.model_validate(one(events, "diagnosis.made").payload)
     assert diagnosis.cause is not None, diagnosis.next_question
@@ -176,7 +177,7 @@ def report(url: str, change: Change, moved: float) -> None:
 
 
 def ended_incident(url: str) -> Incident | None:
-    found = IncidentPage.model_validate(httpx.get(f"{url}/api/incidents", timeout=30).json()).incidents
+    found = IncidentPage.model_validate(http_client.get(f"{url}/api/incidents").json()).incidents
     return found[0] if found and found[0].status == "escalated" and found[0].stage is None else None
 
 

@@ -15,7 +15,6 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-import httpx
 import pytest
 from pydantic import JsonValue
 
@@ -23,6 +22,7 @@ from incident_commander.api.incidents import IncidentPage, Timeline
 from incident_commander.domain.event import Event
 from incident_commander.domain.incident import Incident
 
+from .. import http_client
 from ..http_server import QuietHandler, http_server
 from ..running import REPOSITORY, ProcessGroup, free_port, wait_until
 from .installation import installation
@@ -96,7 +96,7 @@ def team(folder: Path) -> Iterator[Team]:
         for name in SERVICES:
             running.start(name)
             url = f"http://127.0.0.1:{running.ports[name]}/metrics"
-            running.processes[name].wait_until(lambda url=url: httpx.get(url).is_success, 30, name)
+            running.processes[name].wait_until(lambda url=url: http_client.get(url).is_success, 30, name)
         visitors.start()
         yield running
     finally:
@@ -197,19 +197,19 @@ def test_a_killed_service_is_restarted_after_approval_and_the_incident_is_over(t
 
 def question(url: str) -> dict[str, JsonValue] | None:
     """What waits for an approval."""
-    waiting = httpx.get(f"{url}/api/approvals").json()["approvals"]
+    waiting = http_client.get(f"{url}/api/approvals").json()["approvals"]
     return waiting[0] if waiting else None
 
 
 def priced(url: str) -> dict[str, dict[str, float]] | None:
     """The figures of real incidents, once one is priced."""
-    figures = httpx.get(f"{url}/api/results").json()["live"]["figures"]
+    figures = http_client.get(f"{url}/api/results").json()["live"]["figures"]
     return figures if figures["cost"]["value"] is not None else None
 
 
 def approve(url: str, asked: dict[str, JsonValue]) -> None:
     """Answer as the one on call."""
-    answer = httpx.post(
+    answer = http_client.post(
         f"{url}/api/incidents/{asked['incident_id']}/approval",
         json={"plan": asked["plan"], "answer": "approved"},
         headers={"Authorization": f"Bearer {TOKEN}", "Incident-Commander-Operator": "Ada"},
@@ -219,11 +219,11 @@ def approve(url: str, asked: dict[str, JsonValue]) -> None:
 
 def the_incident(url: str, status: str) -> Incident | None:
     """The only incident there is, once it has a status."""
-    page = IncidentPage.model_validate(httpx.get(f"{url}/api/incidents").json())
+    page = IncidentPage.model_validate(http_client.get(f"{url}/api/incidents").json())
     assert page.total == 1, [incident.title for incident in page.incidents]
     return page.incidents[0] if page.incidents[0].status == status else None
 
 
 def timeline(url: str, incident: Incident) -> tuple[Event, ...]:
     """The incident's timeline."""
-    return Timeline.model_validate(httpx.get(f"{url}/api/incidents/{incident.id}/timeline").json()).events
+    return Timeline.model_validate(http_client.get(f"{url}/api/incidents/{incident.id}/timeline").json()).events

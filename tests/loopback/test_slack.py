@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-import httpx
 import pytest
 
+from .. import http_client
 from ..running import wait_until
 from .installation import installation
 from .slack import BOT_TOKEN, CHANNEL, SIGNING_SECRET, LoopbackSlack, mention, signed_event, slack, ts_of
@@ -39,7 +39,9 @@ def ended(door: str, run: str) -> dict[str, str]:
     """The incident of a practice run, once it has ended."""
 
     def found() -> dict[str, str] | None:
-        incidents: list[dict[str, str]] = httpx.get(f"{door}/api/incidents?practice_run={run}").json()["incidents"]
+        incidents: list[dict[str, str]] = http_client.get(f"{door}/api/incidents?practice_run={run}").json()[
+            "incidents"
+        ]
         over = [each for each in incidents if each["status"] in ("resolved", "escalated", "closed")]
         return over[0] if over and len(over) == len(incidents) else None
 
@@ -53,17 +55,17 @@ def test_an_incident_goes_on_by_the_button_that_is_pressed_in_slack(
     door: str, theirs: LoopbackSlack, pressed: str, answer: str
 ) -> None:
     posted = len(theirs.messages)
-    run = httpx.post(f"{door}/api/incidents/demo", json=SCENARIO).raise_for_status().json()["run_id"]
+    run = http_client.post(f"{door}/api/incidents/demo", json=SCENARIO).raise_for_status().json()["run_id"]
     wait_until(lambda: len(theirs.messages) > posted, SECONDS, "a question in Slack")
     message = theirs.messages[-1]
     assert "Practice, simulated: approval requested: Grow the storage of core-db" in str(message["text"])
     assert "https://commander.example/ops/incidents/inc-" in str(message)
 
     request = theirs.press(message, pressed, "as agreed this morning")
-    heard = httpx.post(f"{door}/api/slack/actions", content=request.content, headers=request.headers)
+    heard = http_client.post(f"{door}/api/slack/actions", content=request.content, headers=request.headers)
     assert heard.json()["answered"] is True, heard.text
     incident = ended(door, run)
-    events = httpx.get(f"{door}/api/incidents/{incident['id']}/timeline").json()["events"]
+    events = http_client.get(f"{door}/api/incidents/{incident['id']}/timeline").json()["events"]
     (given,) = [event["payload"] for event in events if event["kind"] == "approval.answered"]
     assert (given["answer"], given["by"]) == (answer, "grace (Slack U012ABCDE)")
     assert given["reason"] == "as agreed this morning"
@@ -74,12 +76,12 @@ def test_an_incident_goes_on_by_the_button_that_is_pressed_in_slack(
     late = theirs.press(
         message, "deny" if pressed == "approve" else "approve", "changed my mind", user="U9", name="eve"
     )
-    heard = httpx.post(f"{door}/api/slack/actions", content=late.content, headers=late.headers)
+    heard = http_client.post(f"{door}/api/slack/actions", content=late.content, headers=late.headers)
     assert heard.json()["answered"] is False
     assert f"{answer} by grace" in heard.json()["outcome"]
 
     asked = signed_event(mention("is core-db ok?", f"9.{posted}", ts_of(posted)))
-    assert httpx.post(f"{door}/api/slack/events", content=asked.content, headers=asked.headers).json()["queued"]
+    assert http_client.post(f"{door}/api/slack/events", content=asked.content, headers=asked.headers).json()["queued"]
     wait_until(lambda: len(theirs.messages) > posted + 1, SECONDS, "the answer in the thread")
     assert theirs.messages[-1]["thread_ts"] == ts_of(posted)
     assert "The root cause was in core-db: disk full." in str(theirs.messages[-1])

@@ -10,12 +10,12 @@ from typing import Protocol
 from urllib.parse import urlsplit
 
 import boto3  # type: ignore[import-untyped]
-import httpx
 import pytest
 from pydantic import JsonValue
 
 from incident_commander.ingest import alertmanager_configuration
 
+from .. import http_client
 from ..ingest.alarms import message
 from ..ingest.sns_sender import stamp
 from ..running import ProcessGroup, free_port, require_program, wait_until
@@ -41,13 +41,13 @@ class Topic:
     def incidents(self) -> list[dict[str, JsonValue]]:
         """The incidents of the installation, the newest first."""
         found: list[dict[str, JsonValue]] = (
-            httpx.get(f"{self.door}/api/incidents").raise_for_status().json()["incidents"]
+            http_client.get(f"{self.door}/api/incidents").raise_for_status().json()["incidents"]
         )
         return found
 
     def alert_statuses(self, incident_id: JsonValue) -> list[str]:
         """How an incident's alerts stand."""
-        detail = httpx.get(f"{self.door}/api/incidents/{incident_id}").raise_for_status().json()
+        detail = http_client.get(f"{self.door}/api/incidents/{incident_id}").raise_for_status().json()
         return [each["alert"]["status"] for each in detail["alerts"]]
 
 
@@ -78,11 +78,11 @@ def test_an_alertmanager_with_the_configuration_shown_sends_its_alerts_through_t
         "startsAt": datetime.now(UTC).isoformat(),
     }
     with _alertmanager(tmp_path, topic) as url:
-        httpx.post(f"{url}/api/v2/alerts", json=[alert]).raise_for_status()
+        http_client.post(f"{url}/api/v2/alerts", json=[alert]).raise_for_status()
         (incident,) = wait_until(lambda: _titled(topic, "HighErrorRatio"), PATIENCE_SECONDS, "the incident")
         assert (incident["services"], incident["severity"]) == (["checkout"], "critical")
         over = {**alert, "endsAt": datetime.now(UTC).isoformat()}
-        httpx.post(f"{url}/api/v2/alerts", json=[over]).raise_for_status()
+        http_client.post(f"{url}/api/v2/alerts", json=[over]).raise_for_status()
         wait_until(lambda: topic.alert_statuses(incident["id"]) == ["resolved"], PATIENCE_SECONDS, "the resolution")
 
 
@@ -120,7 +120,9 @@ def _alertmanager(folder: Path, topic: Topic) -> Iterator[str]:
         "--log.level=warn",
     ]
     with ProcessGroup(command, log=folder / "log", cwd=folder) as group:
-        group.wait_until(lambda: httpx.get(f"{url}/-/ready", timeout=1).is_success, PATIENCE_SECONDS, "Alertmanager")
+        group.wait_until(
+            lambda: http_client.get(f"{url}/-/ready", timeout=1).is_success, PATIENCE_SECONDS, "Alertmanager"
+        )
         yield url
 
 

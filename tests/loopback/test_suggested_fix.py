@@ -3,12 +3,12 @@
 from contextlib import ExitStack
 from pathlib import Path
 
-import httpx
 import pytest
 
 from incident_commander.api.incidents import IncidentPage
 from incident_commander.domain.model_investigation import ModelInvestigation, model_investigations_in
 
+from .. import http_client
 from ..reasoning.model_server import hanging, model_server
 from ..reasoning.scripted import Sent, answer, undecided
 from ..running import free_port, wait_until
@@ -34,7 +34,7 @@ def reading_the_help_text(sent: Sent):
 
 
 def suggesting(url: str) -> ModelInvestigation | None:
-    (incident,) = IncidentPage.model_validate(httpx.get(f"{url}/api/incidents").json()).incidents
+    (incident,) = IncidentPage.model_validate(http_client.get(f"{url}/api/incidents").json()).incidents
     return next((each for each in model_investigations_in(timeline(url, incident)) if each.suggestions), None)
 
 
@@ -53,7 +53,7 @@ def test_it_is_suggested_after_a_crash_ordered_fixed_and_verified(tmp_path: Path
         model = stack.enter_context(model_server(hanging))
         told = settings(tmp_path / "team", metrics.url, stack.enter_context(runbook(running))) | model.variables
         with processes(tmp_path / "commander", port=port, **told) as (_, server):
-            httpx.get(f"http://{jobs['orders']}/jam")
+            http_client.get(f"http://{jobs['orders']}/jam")
             wait_until(lambda: model.sent, 240, "a question to the model")
             server.kill()
         model.script = reading_the_help_text
@@ -64,7 +64,7 @@ def test_it_is_suggested_after_a_crash_ordered_fixed_and_verified(tmp_path: Path
         assert "rose from 0 to 12. Help text: Spindles" in cause.citations[0].line
         (offered,) = cause.actions
         order = {"action": offered.name, "target": offered.target, "reason": "the spindles are wedged"}
-        given = httpx.post(f"{url}/api/incidents/{incident.id}/orders", json=order, headers=OPERATOR, timeout=60)
+        given = http_client.post(f"{url}/api/incidents/{incident.id}/orders", json=order, headers=OPERATOR)
         assert given.is_success, given.text
         happened = timeline(url, wait_until(lambda: the_incident(url, "resolved"), 400, "the end of the incident"))
     assert len(running.restarts) == 1

@@ -4,8 +4,7 @@ import os
 import queue
 import threading
 
-import httpx
-
+from .. import http_client
 from ..forked import ForkedGroup
 from ..http_server import QuietHandler, http_server
 from ..running import REPOSITORY, free_port
@@ -42,9 +41,9 @@ def test_a_kill_during_each_step_of_an_escalation_skips_nobody(tmp_path):
                 with ForkedGroup(worker, log=tmp_path / "log", env=env, cwd=tmp_path) as server:
                     if person == "ana":
                         server.wait_until(
-                            lambda: httpx.get(f"http://127.0.0.1:{port}/health/ready").is_success, 120, "a start"
+                            lambda: http_client.get(f"http://127.0.0.1:{port}/health/ready").is_success, 120, "a start"
                         )
-                        httpx.post(
+                        http_client.post(
                             f"http://127.0.0.1:{port}/api/alerts/generic", json=alert, timeout=120
                         ).raise_for_status()
                     assert hanging.get(timeout=120) == person

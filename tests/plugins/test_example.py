@@ -17,6 +17,7 @@ from incident_commander.actions.policy import DenyAll
 from incident_commander.connections import executor_of
 from incident_commander.domain.ports import ActionFailed
 
+from .. import http_client
 from ..actions import sites
 from ..response.people import test_orders as orders
 from ..response.scripted import CATALOGUE, SCALED, scripted_incident
@@ -173,10 +174,12 @@ def test_it_works_from_its_wheel_next_to_ours_outside_the_checkout(tmp_path, spo
     assert "5 passed" in run(python, "-m", "pytest", tests)
 
     with ProcessGroup([str(command), "worker"], log=tmp_path / "log", cwd=folder, env=env) as server:
-        server.wait_until(lambda: httpx.get(f"{url}/health/ready").is_success, 300, "the server")
-        (outcome,) = httpx.post(f"{url}/api/alerts/spool", json=WEBHOOK, timeout=60).json()["outcomes"]
+        server.wait_until(lambda: http_client.get(f"{url}/health/ready").is_success, 300, "the server")
+        (outcome,) = http_client.post(f"{url}/api/alerts/spool", json=WEBHOOK).json()["outcomes"]
         incident = f"{url}/api/incidents/{outcome['incident_id']}"
-        server.wait_until(lambda: "The waiting jobs of mailer rose" in httpx.get(incident).text, 300, "the diagnosis")
+        server.wait_until(
+            lambda: "The waiting jobs of mailer rose" in http_client.get(incident).text, 300, "the diagnosis"
+        )
         rows = {row["name"]: row["result"] for row in json.loads(run(command, "doctor", "--json"))["checks"]}
     assert [result for name, result in rows.items() if name.startswith("plugin spool")] == ["valid"] * 4
     assert rows["Plugin spool"] == "ok"

@@ -307,10 +307,10 @@ async def test_a_second_click_takes_over_from_the_first_so_that_only_one_plays(v
     first = asyncio.create_task(handler(viewer.player, "play"))
     await asyncio.sleep(0)
     second = asyncio.create_task(handler(viewer.player, "play"))
-    await asyncio.wait_for(first, 10)
+    await asyncio.wait_for(first, 120)
     assert (second.done(), viewer.player.playing) == (False, True)
     await handler(viewer.player, "pause")
-    await asyncio.wait_for(second, 10)
+    await asyncio.wait_for(second, 120)
     assert viewer.player.playing is False
 
 
@@ -318,7 +318,7 @@ async def test_a_run_that_is_begun_while_another_goes_takes_its_place(viewer: Vi
     first = asyncio.create_task(run(viewer, seed="7"))
     await asyncio.sleep(0)
     await run(viewer, seed="8")
-    await asyncio.wait_for(first, 10)
+    await asyncio.wait_for(first, 120)
     assert viewer.demo.view.seed == "8"
     assert viewer.runs.closed == len(viewer.runs.asked)
 

@@ -156,7 +156,7 @@ async def test_whoever_looks_sees_what_others_change_and_how_it_is_voted(
     await until(lambda: watching.agents[0].fault == "lie")
     assert watching.vote.incident == "inc-1"
     here.clear()
-    await asyncio.wait_for(following_it, 10)
+    await asyncio.wait_for(following_it, 120)
     assert operations.listeners == set()
 
 

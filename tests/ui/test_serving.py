@@ -78,7 +78,7 @@ async def test_the_exhibits_are_shown_while_the_response_cannot_start_and_why_is
 async def test_the_response_is_tried_again_until_it_starts(shown: Recordings) -> None:
     response = ResponseThatFails(OSError("connection refused"), failures=3)
     async with serving(RecordedSockets(), response, shown, authenticator(), final=(), retry_seconds=0.001):
-        await asyncio.wait_for(response.up.wait(), 10)
+        await asyncio.wait_for(response.up.wait(), 120)
         await asyncio.sleep(0)
         assert is_running()
         assert response.starts == 4

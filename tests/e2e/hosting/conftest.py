@@ -9,10 +9,10 @@ import sys
 from pathlib import Path
 from uuid import uuid4
 
-import httpx
 import pytest
 from playwright.sync_api import Browser, expect
 
+from tests import http_client
 from tests.api.acting import TOKEN
 from tests.e2e.conftest import START_SECONDS, Viewer
 from tests.e2e.operators import sign_in
@@ -48,9 +48,11 @@ def start(tmp_path):
             folder.mkdir(exist_ok=True)
             log, env = tmp_path / f"{folder.name}-{uuid4()}.log", environment(**variables)
             group = stack.enter_context(ProcessGroup([*map(str, command)], log=log, cwd=folder, env=env))
-            group.wait_until(lambda: httpx.get(ready, verify=False).is_success, START_SECONDS, ready)
+            group.wait_until(lambda: http_client.get(ready, verify=False).is_success, START_SECONDS, ready)
             page = re.sub(r"/health(/\w+)?$", "/ops", ready)
-            group.wait_until(lambda: httpx.get(page, verify=False).status_code != 503, START_SECONDS, "built pages")
+            group.wait_until(
+                lambda: http_client.get(page, verify=False).status_code != 503, START_SECONDS, "built pages"
+            )
             return group
 
         yield start
@@ -71,7 +73,7 @@ def checkout(tmp_path) -> Path:
 def send_alert(api: str) -> str:
     """Open an incident, and return its name."""
     name = f"Hosted{uuid4()}"
-    httpx.post(f"{api}/api/alerts/alertmanager", json=alert_body(name, "hosted"), verify=False).raise_for_status()
+    http_client.post(f"{api}/api/alerts/alertmanager", json=alert_body(name, "hosted"), verify=False).raise_for_status()
     return name
 
 

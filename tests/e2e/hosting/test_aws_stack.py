@@ -8,7 +8,6 @@ from functools import cache
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from uuid import uuid4
 
-import httpx
 import pytest
 from sqlalchemy import make_url
 
@@ -20,6 +19,7 @@ from incident_commander.deploy.synthesis import synthesise
 from incident_commander.domain.settings import Settings
 from incident_commander.ui.hosting.build import built_pages
 from incident_commander.ui.hosting.cache import cache_folder
+from tests import http_client
 from tests.deploy.account import account, client, outputs, supported
 from tests.e2e.hosting.conftest import TOOLS, run, visit_all_pages
 from tests.e2e.operators import sign_in
@@ -118,8 +118,8 @@ def test_a_deployed_stage_passes_its_smoke_tests_and_works_in_a_browser(
         thread.submit(command.deploy, "staging", stages).result()
 
     visit_all_pages(browser, pages, api, open_to_read=False)
-    assert httpx.get(f"{api}/api/incidents").status_code == 401
-    assert httpx.post(f"{api}/api/alerts/alertmanager", json={}).status_code == 401
+    assert http_client.get(f"{api}/api/incidents").status_code == 401
+    assert http_client.post(f"{api}/api/alerts/alertmanager", json={}).status_code == 401
     foreign = smoke_tests(pages.replace("127.0.0.1", "localhost"), api, variables["IC_OPERATOR_TOKEN"])
     assert [each.name for each in foreign if each.passed] == ["pages"]
 

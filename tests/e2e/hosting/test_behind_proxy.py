@@ -5,11 +5,11 @@ import socket
 import time
 from http.client import HTTPConnection
 
-import httpx
 import pytest
 from playwright.sync_api import expect
 
 from incident_commander.process import allow_many_connections
+from tests import http_client
 from tests.e2e.conftest import Viewer
 from tests.e2e.operators import sign_in
 from tests.loopback.secure_doors import write_certificate
@@ -83,7 +83,7 @@ def test_two_workers_behind_haproxy_serve_all_pages_while_one_is_killed(
         LISTEN_ADDRESS="127.0.0.1", HTTP_PORT=plain, HTTPS_PORT=secure,
         WORKER_1=f"127.0.0.1:{ports[0]}", WORKER_2=f"127.0.0.1:{ports[1]}",
     )  # fmt: skip
-    assert httpx.get(f"http://localhost:{plain}{path}/ops?a=b").headers["location"] == f"{url}/ops?a=b"
+    assert http_client.get(f"http://localhost:{plain}{path}/ops?a=b").headers["location"] == f"{url}/ops?a=b"
 
     with contextlib.closing(Viewer(browser, url)) as viewer:
         page = viewer.open("/ops")  # before the second worker starts, so that it is connected to the one that dies
@@ -91,11 +91,11 @@ def test_two_workers_behind_haproxy_serve_all_pages_while_one_is_killed(
         assert {cookie["secure"] for cookie in page.context.cookies()} == {True}
         start(tmp_path / "two", *UP, "--port", ports[1], ready=probes[1], **settings)
         visit_all_pages(browser, url)
-        assert [httpx.get(probe).json()["leader"] for probe in probes] == [True, False]
+        assert [http_client.get(probe).json()["leader"] for probe in probes] == [True, False]
 
         leader.kill()
-        assert {httpx.get(f"{url}/ops", verify=False).status_code for _ in range(10)} == {200}
+        assert {http_client.get(f"{url}/ops", verify=False).status_code for _ in range(10)} == {200}
         visit_all_pages(browser, url)
         expect(page.locator("#incidents")).to_contain_text(send_alert(url))
         expect(page.locator(".who:visible")).to_contain_text("Ada Lovelace")
-        wait_until(lambda: httpx.get(probes[1]).json()["leader"], 120, "the second worker to lead")
+        wait_until(lambda: http_client.get(probes[1]).json()["leader"], 120, "the second worker to lead")

@@ -4,10 +4,10 @@ import contextlib
 import shutil
 import sys
 
-import httpx
 import pytest
 from playwright.sync_api import expect
 
+from tests import http_client
 from tests.e2e.conftest import Viewer
 from tests.e2e.operators import sign_in
 from tests.running import free_port
@@ -38,7 +38,9 @@ def test_the_exported_archives_work_on_two_origins_and_need_no_disk(browser, sta
     first = backend("first")
     visit_all_pages(browser, url, api)
     name = send_alert(api)
-    assert "access-control-allow-origin" not in httpx.get(f"{api}/api/incidents", headers={"Origin": other}).headers
+    assert (
+        "access-control-allow-origin" not in http_client.get(f"{api}/api/incidents", headers={"Origin": other}).headers
+    )
     with contextlib.closing(Viewer(browser, other)) as viewer:
         page = viewer.open("/ops", hydrated=False)
         expect(page.locator("#connection")).to_have_attribute("data-state", "error")
@@ -62,7 +64,7 @@ def test_reflex_run_serves_two_ports_in_development(browser, start, checkout):
     front, back = free_port(), free_port()
     url, api = f"http://localhost:{front}", f"http://localhost:{back}"
     server = start(checkout, REFLEX, "run", "--frontend-port", front, "--backend-port", back, ready=f"{url}/ops")
-    server.wait_until(lambda: httpx.get(f"{api}/health/ready").is_success, 120, "the backend")
+    server.wait_until(lambda: http_client.get(f"{api}/health/ready").is_success, 120, "the backend")
     with contextlib.closing(Viewer(browser, url)) as viewer:
         page = viewer.open("/ops")
         expect(page.locator("#incidents")).to_contain_text(send_alert(api))

@@ -14,6 +14,7 @@ from mcp import Client, MCPError, StdioServerParameters
 from mcp.client.stdio import stdio_client
 from mcp.client.streamable_http import streamable_http_client
 
+from ... import http_client
 from ...access.team import team_in
 from ...api.acting import ACTING, TOKEN
 from ...running import REPOSITORY, free_port, wait_until
@@ -41,7 +42,7 @@ def server(tmp_path_factory):
         settings |= {"IC_AWS_REGIONS": json.dumps([REGION]), "IC_OPERATOR_TOKEN": TOKEN}
         with installation(tmp_path_factory.mktemp("mcp"), **settings) as url:
             alert = {"labels": {"alertname": "SlowQueries", "service": "billing", "severity": "critical"}}
-            httpx.post(f"{url}/api/v2/alerts", json=[alert], timeout=60).raise_for_status()
+            http_client.post(f"{url}/api/v2/alerts", json=[alert]).raise_for_status()
             incident = wait_until(lambda: ended_incident(url), 240, "the end of the investigation")
             yield SimpleNamespace(url=url, front=front, incident={"incident_id": incident.id})
 
@@ -73,12 +74,12 @@ async def refusal(client, tool, arguments):
 
 
 def health(server):
-    return httpx.get(f"{server.url}/health", headers=ACTING, timeout=60).text
+    return http_client.get(f"{server.url}/health", headers=ACTING).text
 
 
 def events(server):
     url = f"{server.url}/api/incidents/{server.incident['incident_id']}/timeline"
-    return httpx.get(url, timeout=60).json()["events"]
+    return http_client.get(url).json()["events"]
 
 
 @pytest.mark.parametrize("way", ["stdio", "auto", "legacy"])

@@ -22,6 +22,7 @@ from incident_commander.telemetry.prometheus.readings import MetricDefinition
 from incident_commander.telemetry.prometheus.sigv4 import Signing, SigV4
 from incident_commander.telemetry.source import SourceMisconfigured
 
+from ... import http_client
 from ...http_server import QuietHandler, http_server
 from ...telemetry.prometheus.past import remembering
 from .test_fixtures import doctor
@@ -121,7 +122,7 @@ async def test_a_role_without_a_further_action_is_told_which_one_and_can_still_q
     url = servers[2] + WORKSPACE
     auth = SigV4(Signing.of(url, "aps:eu-west-1"))
     with closing(auth):
-        async with httpx.AsyncClient(auth=auth) as http:
+        async with httpx.AsyncClient(auth=auth, timeout=http_client.HUNG_AFTER_SECONDS) as http:
             client = PrometheusClient(url, http, 60, Breaker(), cloudwatch=False, is_saved=False)
             for _ in range(10):
                 with pytest.raises(ApiError) as raised:

@@ -18,6 +18,7 @@ from incident_commander.domain.incident import ClockKind
 from incident_commander.domain.plan import ActionName
 from incident_commander.store import Database
 
+from ... import http_client
 from ...store.databases import sqlite_home
 from ..amazon import amazon
 from .cases import World
@@ -141,7 +142,7 @@ MakeExecutor = Callable[..., AwsExecutor]
 @pytest.fixture
 async def executor_for(aws: Aws, database: Database) -> AsyncIterator[MakeExecutor]:
     """Makes executors for a resources file, all on one journal."""
-    async with httpx.AsyncClient() as http:
+    async with httpx.AsyncClient(timeout=http_client.HUNG_AFTER_SECONDS) as http:
 
         def make(resources: Resources, *, live: bool = True, by: Aws = aws) -> AwsExecutor:
             def switched_on(action: ActionName) -> bool:

@@ -18,6 +18,7 @@ from incident_commander.domain.base import JsonObject
 from incident_commander.domain.plan import ActionName, Argument
 from incident_commander.domain.ports import ActionFailed, OutcomeUnknown
 
+from ... import http_client
 from ...http_server import QuietHandler, http_server
 from .cases import SERVICE
 from .conftest import MakeExecutor
@@ -198,7 +199,7 @@ async def test_a_secret_that_was_not_given_is_missed_before_anything_is_asked(
 
 
 async def test_a_receiver_turns_down_who_does_not_sign(receiver: Receiver) -> None:
-    async with httpx.AsyncClient() as http:
+    async with httpx.AsyncClient(timeout=http_client.HUNG_AFTER_SECONDS) as http:
         headers = {"Idempotency-Key": "k", "Incident-Commander-Signature": f"t={int(time.time())},v1=00"}
         assert (await http.post(receiver.url, headers=headers, content=b"{}")).status_code == 401
     assert receiver.ran == {}

@@ -9,10 +9,9 @@ import tempfile
 import time
 from pathlib import Path
 
-import httpx
-
 from incident_commander.telemetry.prometheus import load_queries
 
+from ... import http_client
 from ...telemetry.prometheus.exporters import RECORDING, exporters_in
 from .servers import WAIT_SECONDS, Servers, running_servers
 
@@ -52,7 +51,9 @@ def record(servers: Servers) -> str:
 
 def _scraped(servers: Servers) -> dict[str, dict[tuple[str, str], float]]:
     time.sleep(_SETTLE_SECONDS)
-    texts = {job: httpx.get(f"http://{at}/metrics", timeout=WAIT_SECONDS).text for job, at in servers.jobs.items()}
+    texts = {
+        job: http_client.get(f"http://{at}/metrics", timeout=WAIT_SECONDS).text for job, at in servers.jobs.items()
+    }
     return {
         job: {(name, _PORT.sub("0", labels)): float(value) for name, labels, value in _SAMPLE.findall(text)}
         for job, text in texts.items()

@@ -12,6 +12,7 @@ from pathlib import Path
 import httpx
 import pytest
 
+from ... import http_client
 from ...running import REPOSITORY, ProcessGroup, free_port
 from .kubelet import Kubelet
 
@@ -77,7 +78,7 @@ def control_plane(folder: Path) -> Iterator[ControlPlane]:
             f"--listen-client-urls={etcd} --advertise-client-urls={etcd} --listen-peer-urls=http://127.0.0.1:0 "
             "--initial-advertise-peer-urls=http://127.0.0.1:0 --initial-cluster=default=http://127.0.0.1:0 "
             "--unsafe-no-fsync",
-        ).wait_until(lambda: httpx.get(f"{etcd}/health").is_success, SECONDS, "etcd")
+        ).wait_until(lambda: http_client.get(f"{etcd}/health").is_success, SECONDS, "etcd")
         url = f"https://127.0.0.1:{(port := free_port())}"
         server = start(
             "kube-apiserver",

@@ -6,9 +6,9 @@ The alerts have the names, labels and conditions of kube-prometheus', and only w
 import time
 from contextlib import ExitStack
 
-import httpx
 import pytest
 
+from ... import http_client
 from ...running import free_port, wait_until
 from ..installation import installation
 from ..monitoring import Rule, alertmanager, prometheus
@@ -71,9 +71,11 @@ def test_a_crash_loop_after_a_rollout_ends_as_one_resolved_incident(team: Team) 
         stack.enter_context(
             installation(team.folder / "commander", port=port, IC_KUBERNETES_FILE=str(team.file()), **settings)
         )
-        httpx.put(f"{url}/api/trust/rollback", json=TRUSTED, headers=OPERATOR).raise_for_status()
+        http_client.put(f"{url}/api/trust/rollback", json=TRUSTED, headers=OPERATOR).raise_for_status()
         team.release()
-        wait_until(lambda: time.sleep(2) or httpx.get(f"{url}/api/incidents").json()["total"], 1200, "an incident")
+        wait_until(
+            lambda: time.sleep(2) or http_client.get(f"{url}/api/incidents").json()["total"], 1200, "an incident"
+        )
         over = wait_until(lambda: time.sleep(2) or the_incident(url, "resolved"), 600, "the end of the incident")
         happened = timeline(url, over)
     assert over.services == ("checkout",)

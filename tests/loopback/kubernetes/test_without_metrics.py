@@ -22,6 +22,7 @@ from incident_commander.response.stage_context import load_record
 from incident_commander.telemetry.sources import Sources, with_kubernetes
 from incident_commander.telemetry.unconfigured import NoTelemetry, WallClock
 
+from ... import http_client
 from ...response.serving import first, handed_over
 from ...running import wait_until
 from ..installation import processes
@@ -190,10 +191,10 @@ def test_a_server_that_is_killed_during_the_checks_finishes_them_in_real_time(te
     settings = {"IC_KUBERNETES_FILE": str(team.file()), "IC_POLICY_FILE": str(policy), "IC_OPERATOR_TOKEN": TOKEN}
 
     def send(url: str, status: str) -> None:
-        httpx.post(f"{url}/api/alerts/alertmanager", json=alert(team, status, began), timeout=60).raise_for_status()
+        http_client.post(f"{url}/api/alerts/alertmanager", json=alert(team, status, began)).raise_for_status()
 
     with processes(team.folder / "commander", **settings) as (url, server):
-        httpx.put(f"{url}/api/trust/rollback", json=TRUSTED, headers=OPERATOR, timeout=60).raise_for_status()
+        http_client.put(f"{url}/api/trust/rollback", json=TRUSTED, headers=OPERATOR).raise_for_status()
         send(url, "firing")
         wait_until(lambda: time.sleep(1) or getattr(the_incident(url, "open"), "stage", "") == "verify", 300, "checks")
         server.kill()

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-import httpx
 import pytest
 
 from incident_commander.domain.telemetry import Window
@@ -14,6 +13,7 @@ from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSour
 from tests.loopback.monitoring import prometheus
 from tests.running import wait_until
 
+from ... import http_client
 from ...http_server import QuietHandler, http_server
 
 RATES = {"200": 9, "500": 1}
@@ -79,7 +79,7 @@ async def test_a_native_histogram_gives_rate_errors_and_latency(application: str
 
         def enough() -> bool:
             query = "count_over_time(http_request_duration_seconds[1m])"
-            result = httpx.get(f"{server.url}/api/v1/query", params={"query": query}).json()["data"]["result"]
+            result = http_client.get(f"{server.url}/api/v1/query", params={"query": query}).json()["data"]["result"]
             return bool(result) and float(result[0]["value"][1]) >= SAMPLES
 
         wait_until(enough, 60, "enough scrapes")

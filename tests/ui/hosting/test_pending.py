@@ -4,7 +4,6 @@ import contextlib
 import json
 import os
 
-import httpx
 import pytest
 from starlette.staticfiles import StaticFiles
 from starlette.testclient import TestClient
@@ -12,6 +11,7 @@ from starlette.testclient import TestClient
 from incident_commander.ui.hosting.build import BASE_PLACEHOLDER, pages_folder
 from incident_commander.ui.hosting.cache import locked
 from incident_commander.ui.hosting.pending import PendingPages
+from tests import http_client
 from tests.forked import ForkedGroup
 from tests.http_server import QuietHandler, http_server
 from tests.running import free_port, wait_until
@@ -29,7 +29,7 @@ def test_alerts_are_paged_during_the_build_and_after_it_fails(tmp_path):
 
     def assert_paged(name):
         labels = {"alertname": name, "service": name, "severity": "critical"}
-        httpx.post(f"{url}/api/v2/alerts", json=[{"labels": labels}], timeout=60).raise_for_status()
+        http_client.post(f"{url}/api/v2/alerts", json=[{"labels": labels}]).raise_for_status()
         server.wait_until(lambda: any(name in each for each in received), 120, "the notification")
 
     cache, port = tmp_path / "cache", free_port()
@@ -41,12 +41,12 @@ def test_alerts_are_paged_during_the_build_and_after_it_fails(tmp_path):
         with locked(cache / "tools/build.lock"):  # the build waits for this lock
             (cache / "tools/project").write_text("A file in place of this folder makes the build fail.")
             server = stack.enter_context(ForkedGroup(["incident_commander.cli.server"], log=tmp_path / "log", env=env))
-            server.wait_until(lambda: httpx.get(f"{url}/health/ready").is_success, 120, "the server")
+            server.wait_until(lambda: http_client.get(f"{url}/health/ready").is_success, 120, "the server")
             assert_paged("checkout")
-            notice = httpx.get(f"{url}/ops", timeout=60)
+            notice = http_client.get(f"{url}/ops")
             assert notice.status_code == 503
             assert 'http-equiv="refresh"' in notice.text
-        server.wait_until(lambda: httpx.get(f"{url}/ops").status_code == 500, 120, "the build to fail")
+        server.wait_until(lambda: http_client.get(f"{url}/ops").status_code == 500, 120, "the build to fail")
         server.wait_until(lambda: "tools/project" in server.log.read_text(), 120, "the cause in the log")
         assert_paged("billing")
 

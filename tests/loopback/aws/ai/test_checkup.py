@@ -7,7 +7,6 @@ from datetime import UTC, datetime, timedelta
 from importlib.metadata import PackageNotFoundError
 from pathlib import Path
 
-import httpx
 import pytest
 
 from incident_commander.aws import Aws
@@ -19,6 +18,7 @@ from incident_commander.reasoning.models import load_models
 from incident_commander.reasoning.services import load_services
 from incident_commander.reasoning.services_check import Check, ServicesCheck, checkup
 
+from .... import http_client
 from ....cli.test_mistakes import run
 from ....reasoning.test_services import EVERYTHING
 from ....running import wait_until
@@ -279,7 +279,7 @@ def test_health_has_a_row_for_it_soon_after_the_start(listing: ModelListing, tmp
 
 
 def looked_up(url: str) -> dict[str, str] | None:
-    rows = httpx.get(f"{url}/health", timeout=30).raise_for_status().json()["dependencies"]
+    rows = http_client.get(f"{url}/health").raise_for_status().json()["dependencies"]
     return next((row for row in rows if row["name"] == "end of life" and row["state"] != "off"), None)
 
 

@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from decimal import Decimal
 from pathlib import Path
 
-import httpx
 import pytest
 from pydantic import TypeAdapter
 
@@ -17,6 +16,7 @@ from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.usage import Usage
 from incident_commander.store import Database
 
+from .... import http_client
 from ....running import REPOSITORY, wait_until
 from ...installation import installation
 from .. import minds as said
@@ -46,7 +46,7 @@ OBJECT = TypeAdapter(dict[str, object])
 
 def begun(url: str, seed: int = SEED) -> str:
     """The address of a practice run that is begun."""
-    answer = httpx.post(f"{url}/api/incidents/demo", json={"scenario": SCENARIO, "seed": seed}, timeout=60)
+    answer = http_client.post(f"{url}/api/incidents/demo", json={"scenario": SCENARIO, "seed": seed})
     return f"{url}/api/practice/{OBJECT.validate_python(answer.raise_for_status().json())['run_id']}"
 
 
@@ -58,16 +58,16 @@ def seen_to_the_end(
         at = begun(url, seed)
         report = wait_until(lambda: ended(at), 240, "the end of the practice run")
         incident = IncidentId(str(report["incident_id"]))
-        page = IncidentPage.model_validate(httpx.get(f"{url}/api/incidents", timeout=30).json())
+        page = IncidentPage.model_validate(http_client.get(f"{url}/api/incidents").json())
         (found,) = page.incidents
-        told = httpx.get(f"{url}/api/incidents/{incident}/timeline", timeout=30)
+        told = http_client.get(f"{url}/api/incidents/{incident}/timeline")
         events = Timeline.model_validate(told.raise_for_status().json()).events
     return IncidentRecord(found, events), asyncio.run(ledger(folder / "data", incident))
 
 
 def ended(at: str) -> dict[str, object] | None:
     """The report, once there is one."""
-    answer = httpx.get(at, timeout=30)
+    answer = http_client.get(at)
     return OBJECT.validate_python(answer.json()) if answer.status_code == 200 else None
 
 

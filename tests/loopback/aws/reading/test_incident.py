@@ -5,7 +5,6 @@ import time
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-import httpx
 import numpy as np
 import pytest
 
@@ -19,6 +18,7 @@ from incident_commander.sandbox.signals.logs import lines
 from incident_commander.sandbox.topology import load_company
 from incident_commander.sandbox.world import DAY_SECONDS, World
 
+from .... import http_client
 from ....ingest.alarms import message
 from ....running import wait_until
 from ...installation import installation
@@ -197,8 +197,8 @@ def test_a_real_incident_is_diagnosed_from_what_an_account_tells(
         alarm = message("checkout fails", at=began, Trigger=trigger)
         sqs.send_message(QueueUrl=queue, MessageBody=json.dumps(alarm))
         ended = wait_until(lambda: ended_incident(url), 150, "the end of the incident")
-        told = httpx.get(f"{url}/api/incidents/{ended.id}/timeline", timeout=30).raise_for_status()
-        health = httpx.get(f"{url}/health", timeout=30).raise_for_status().json()["dependencies"]
+        told = http_client.get(f"{url}/api/incidents/{ended.id}/timeline").raise_for_status()
+        health = http_client.get(f"{url}/health").raise_for_status().json()["dependencies"]
     events = Timeline.model_validate(told.json()).events
     (made,) = (event for event in events if event.kind == "diagnosis.made")
     diagnosis = Diagnosis.model_validate(made.payload)
@@ -215,5 +215,5 @@ def test_a_real_incident_is_diagnosed_from_what_an_account_tells(
 
 
 def ended_incident(url: str) -> Incident | None:
-    found = IncidentPage.model_validate(httpx.get(f"{url}/api/incidents", timeout=30).json()).incidents
+    found = IncidentPage.model_validate(http_client.get(f"{url}/api/incidents").json()).incidents
     return found[0] if found and found[0].status == "escalated" and found[0].stage is None else None
