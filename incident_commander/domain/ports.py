@@ -61,10 +61,13 @@ class SourceUnavailable(Exception):
         self.gaps = (gap, *more)
 
 
-async def read_or(gaps: list[Gap], reading: Awaitable[T], otherwise: T) -> T:
-    """Return a source's result, or `otherwise` if the source is unavailable. Any gaps are appended to `gaps`."""
+async def read_or(gaps: list[Gap], read: Callable[[], Awaitable[T]], otherwise: T) -> T:
+    """Return a source's result, or `otherwise` if the source is unavailable. Any gaps are appended to `gaps`.
+
+    `read` is a function because a task can be cancelled before it starts. A coroutine would then never be awaited.
+    """
     try:
-        found = await reading
+        found = await read()
     except SourceUnavailable as error:
         gaps.extend(error.gaps)
         return otherwise

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Sequence
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Protocol
 
 from ..domain.alert import Alert
@@ -95,23 +96,23 @@ async def observe(
     gaps: list[Gap] = []
     recent = Window(start=max(window.start, now - timedelta(minutes=5)), end=now)
     telemetry = asyncio.gather(
-        read_or(gaps, environment.metrics.metrics(window), ()),
-        read_or(gaps, environment.logs.logs(window), ()),
-        read_or(gaps, environment.traces.traces(window), ()),
-        read_or(gaps, environment.changes.changes(window), ()),
-        read_or(gaps, environment.topology.topology(), Topology()),
-        read_or(gaps, environment.impact.impact(recent), None),
+        read_or(gaps, partial(environment.metrics.metrics, window), ()),
+        read_or(gaps, partial(environment.logs.logs, window), ()),
+        read_or(gaps, partial(environment.traces.traces, window), ()),
+        read_or(gaps, partial(environment.changes.changes, window), ()),
+        read_or(gaps, environment.topology.topology, Topology()),
+        read_or(gaps, partial(environment.impact.impact, recent), None),
     )
     (metrics, logs, traces, changes, topology, impact), states = await asyncio.gather(
-        telemetry, asyncio.gather(*(read_or(gaps, each.cluster(), ()) for each in environment.clusters))
+        telemetry, asyncio.gather(*(read_or(gaps, each.cluster, ()) for each in environment.clusters))
     )
     alerts, changes = under_resource_names(alerts, topology), changes_for(alerts, changes)
     clusters = tuple(state for found in states for state in found)
     services = services_to_read(firing_at(alerts, now) or alerts, topology) if environment.accounts else []
     signals, in_accounts = await asyncio.gather(
-        read_or(gaps, alert_signals(environment.rules, firing_at(alerts, now), window, metrics), ()),
+        read_or(gaps, partial(alert_signals, environment.rules, firing_at(alerts, now), window, metrics), ()),
         asyncio.gather(
-            *(read_or(gaps, each.resources(services, window), ()) for each in environment.accounts if services)
+            *(read_or(gaps, partial(each.resources, services, window), ()) for each in environment.accounts if services)
         ),
     )
     accounts = tuple(state for found in in_accounts for state in found)

@@ -150,9 +150,9 @@ async def _read(
     clusters: tuple[ClusterState, ...] = ()
     gaps: list[Gap] = []
     if not all(check.workload for check in checks):
-        found = await read_or(gaps, context.environment.metrics.metrics(window), ())
+        found = await read_or(gaps, partial(context.environment.metrics.metrics, window), ())
     for port in context.environment.clusters if any(check.workload for check in checks) else ():
-        clusters += await read_or(gaps, port.cluster(), ())
+        clusters += await read_or(gaps, port.cluster, ())
     for key in (check.alert for check in checks if check.alert):
         read = await signal_again(context.environment.rules, await context.alerts(), key, window, found)
         # If the server no longer lists the rule, the signal comes from the alert's link, which must verify nothing.

@@ -209,20 +209,15 @@ async def _all(readings: Iterable[Awaitable[T]]) -> tuple[list[T], tuple[Gap, ..
     Raises:
         SourceUnavailable: No source responded.
     """
-
-    async def one(reading: Awaitable[T]) -> T | SourceUnavailable:
-        try:
-            return await reading
-        except SourceUnavailable as error:
-            return error
-
     answers: list[T] = []
     gaps: list[Gap] = []
     nothing: list[Gap] = []
-    for answer in await asyncio.gather(*(one(reading) for reading in readings)):
+    for answer in await asyncio.gather(*readings, return_exceptions=True):
         if isinstance(answer, SourceUnavailable):
             (nothing if isinstance(answer, NotConfigured) else gaps).extend(answer.gaps)
             continue
+        if isinstance(answer, BaseException):
+            raise answer
         gaps.extend(_gaps(answer))
         answers.append(answer)
     if not answers:

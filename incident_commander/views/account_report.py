@@ -5,6 +5,7 @@ import time
 from collections import Counter
 from collections.abc import Sequence
 from datetime import timedelta
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ..analysis.account.defects import causes_in
@@ -94,10 +95,10 @@ def account_text(report: AccountReport) -> str:
 async def _read(source: "AwsSource", gaps: list[Gap]) -> list[Account]:
     window = Window(start=(now := utc_now()) - _PERIOD, end=now)
     states, logs, changes, topology = await asyncio.gather(
-        read_or(gaps, source.resources(None, window), ()),
-        read_or(gaps, source.logs(window), ()),
-        read_or(gaps, source.changes(window), ()),
-        read_or(gaps, source.topology(), Topology()),
+        read_or(gaps, partial(source.resources, None, window), ()),
+        read_or(gaps, partial(source.logs, window), ()),
+        read_or(gaps, partial(source.changes, window), ()),
+        read_or(gaps, source.topology, Topology()),
     )
     callees = {name: frozenset(topology.callees(name)) for name in {caller for caller, _ in topology.calls}}
     return [Account(state, logs, with_content(changes, states, window), callees) for state in states]

@@ -5,7 +5,7 @@ import contextlib
 import logging
 import re
 import time
-from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
@@ -143,15 +143,15 @@ class Courier:
             if pace.failure and in_flight:
                 continue
             if held := dict(islice(pace.held(waiting, now).items(), MOST_TOGETHER)):
-                self._start(channel, held, self._record(channel, held, pace.failure, None))
+                self._start(channel, held, partial(self._record, channel, held, pace.failure, None))
                 continue
             for batch in self._batches(channel, waiting, in_flight, now)[: 1 if pace.failure else None]:
-                self._start(channel, batch, self._send(channel, batch, waiting))
+                self._start(channel, batch, partial(self._send, channel, batch, waiting))
             times += (self._list_at[name], pace.pages_at, pace.updates_at, pace.refused_at)
             times += (delivery.next_at for _, delivery in waiting.values())
         return min(at for at in times if at > now) - now
 
-    def _start(self, channel: Channel, batch: Mapping[int, Notification], work: Coroutine[None, None, None]) -> None:
+    def _start(self, channel: Channel, batch: Mapping[int, Notification], work: Callable[[], Awaitable[None]]) -> None:
         task = asyncio.create_task(_logged(channel, work))
         self._sending[task] = _Sending(channel.name, batch)
         self._touched.update(each.incident_id for each in batch.values())
@@ -268,9 +268,9 @@ class Courier:
         self._paged(paged)
 
 
-async def _logged(channel: Channel, work: Coroutine[None, None, None]) -> None:
+async def _logged(channel: Channel, work: Callable[[], Awaitable[None]]) -> None:
     try:
-        await work
+        await work()
     except Exception:
         log.exception("channel=<%s> | a notification could not be sent or recorded, trying again", channel.name)
         await asyncio.sleep(FIRST_RETRY.total_seconds())

@@ -7,6 +7,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from dataclasses import replace
+from functools import partial
 
 from ...aws import AwsError, Denied
 from ...domain.account import AccountState, Edit, Resource
@@ -74,10 +75,10 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
             if isinstance(error, Denied):
                 denied.add(gaps[-1])
 
-        async def part(reading: Awaitable[list[Change]]) -> list[Change]:
+        async def part(read: Callable[[], Awaitable[list[Change]]]) -> list[Change]:
             nonlocal answered
             try:
-                found = await reading
+                found = await read()
             except AwsError as error:
                 failed("changes", error)
                 return []
@@ -100,12 +101,12 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
             return lambda_changes(inventory, await self._place.source("lambda"), start, end)
 
         by_call, everywhere, issues, ecs, codedeploy, of_functions = await asyncio.gather(
-            part(trail(is_global=False)),
-            part(trail(is_global=True)),
+            part(partial(trail, is_global=False)),
+            part(partial(trail, is_global=True)),
             health(),
-            part(ecs_changes(self._place, inventory, start, end)),
-            part(codedeploy_changes(self._place, inventory.names, start, end)),
-            part(functions()),
+            part(partial(ecs_changes, self._place, inventory, start, end)),
+            part(partial(codedeploy_changes, self._place, inventory.names, start, end)),
+            part(functions),
         )
         if not answered:
             raise SourceUnavailable(*dict.fromkeys(gaps))

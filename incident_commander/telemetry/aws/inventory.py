@@ -1,7 +1,7 @@
 """Reads the resources of an account and region, and caches them."""
 
 import asyncio
-from collections.abc import Awaitable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from itertools import chain
 from typing import TypeVar
@@ -91,9 +91,9 @@ class InventoryCache:
             return Inventory(names=Names(given=self._given), gaps=(place.gap("topology", error),))
         gaps: list[Gap] = []
 
-        async def part(reading: Awaitable[tuple[T, ...]], what: str) -> tuple[T, ...]:
+        async def part(read: Callable[[], Awaitable[tuple[T, ...]]], what: str) -> tuple[T, ...]:
             try:
-                return await reading
+                return await read()
             except AwsError as error:
                 gaps.append(place.gap("topology", error, what))
                 return ()
@@ -101,8 +101,8 @@ class InventoryCache:
         calls = Calls(place, expressions, MOST_DETAILS)
         survey, tagged, stacked = await asyncio.gather(
             surveyed(self._survey or Survey(expressions), calls),
-            part(self._tags(), "the tags"),
-            part(self._stacked(), "the CloudFormation stacks"),
+            part(self._tags, "the tags"),
+            part(self._stacked, "the CloudFormation stacks"),
         )
         self._survey = survey
         for key, what in _OF_TOPOLOGY.items():

@@ -2,8 +2,9 @@
 
 import asyncio
 from collections import Counter
-from collections.abc import Awaitable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from itertools import islice
 
 from ...analysis.meaning import measure_of
@@ -97,17 +98,18 @@ class Discovery:
             return await self._series.get((suspect, grid), lambda: self._read(suspect.service, listing, grid, server))
 
         found = await asyncio.gather(
-            *(self._or_gap(f"the other metrics of {each.service}", other_series(each)) for each in suspects)
+            *(self._or_gap(f"the other metrics of {each.service}", partial(other_series, each)) for each in suspects)
         )
         several = tuple(sorted(service for service, listing in listings.items() if listing.instances > 1))
         if several:
             names = frozenset(name for service in several for name in listings[service].names)
             stored = [ServiceName(name) for each in several for name in listings[each].owner.names if ":" not in name]
-            reading = self._instances.get(
+            read = partial(
+                self._instances.get,
                 (several, grid),
                 lambda: read_instances(self._client, self._match, server, grid, stored or several, names),
             )
-            found.append(await self._or_gap(f"the instances of {some_of(several, _NAMED)}", reading))
+            found.append(await self._or_gap(f"the instances of {some_of(several, _NAMED)}", read))
         return Details.of(found)
 
     def close(self) -> None:
@@ -115,10 +117,10 @@ class Discovery:
         for cache in (self._metadata, self._listings, self._series, self._instances):
             cache.close()
 
-    async def _or_gap(self, what: str, reading: Awaitable[Details]) -> Details:
+    async def _or_gap(self, what: str, read: Callable[[], Awaitable[Details]]) -> Details:
         try:
             async with asyncio.timeout(READ_SECONDS):
-                return await reading
+                return await read()
         except TimeoutError:
             reason, remedy = f"{self._client.name} did not answer within {READ_SECONDS:g} s", _NARROW
         except ApiError as error:

@@ -1,8 +1,9 @@
 """Collects the findings about the databases of an account and region, as log lines."""
 
 import asyncio
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from datetime import datetime
+from functools import partial
 
 from ....aws import AwsError, Pascal
 from ....domain.telemetry import DATABASE_FINDING, Gap, Incomplete, LogRecord, Window, from_epoch
@@ -38,9 +39,9 @@ class RdsFindings(WindowReader[tuple[LogRecord, ...]]):
             reason = f"{place.name}: load and storage are read for only {MOST_INSTANCES} of {len(every)} RDS instances"
             gaps[reason] = Gap(signal="logs", reason=reason, remedy="list the important instances under [names]")
 
-        async def part(reading: Awaitable[tuple[LogRecord, ...]], what: str) -> tuple[LogRecord, ...]:
+        async def part(read: Callable[[], Awaitable[tuple[LogRecord, ...]]], what: str) -> tuple[LogRecord, ...]:
             try:
-                found = await reading
+                found = await read()
             except AwsError as error:
                 gaps.setdefault(error.call + error.code, place.gap("logs", error, what))
                 return ()
@@ -49,9 +50,12 @@ class RdsFindings(WindowReader[tuple[LogRecord, ...]]):
             return found
 
         parts = await asyncio.gather(
-            part(events(place, names, window), "the RDS events"),
-            part(storage_forecasts(place, names, instances, window.end), "the RDS storage forecasts"),
-            *(part(load_findings(place, names.of(db.id), db, window), f"the load on {db.id}") for db in instances),
+            part(partial(events, place, names, window), "the RDS events"),
+            part(partial(storage_forecasts, place, names, instances, window.end), "the RDS storage forecasts"),
+            *(
+                part(partial(load_findings, place, names.of(db.id), db, window), f"the load on {db.id}")
+                for db in instances
+            ),
         )
         records = sorted((record for each in parts for record in each), key=lambda record: record.at)
         return Incomplete(records, gaps.values()) if gaps else tuple(records)
