@@ -12,6 +12,12 @@ repos:
         entry: .venv/bin/ruff format
         language: system
         types_or: [python, pyi]
+      - id: complexity
+        name: complexipy
+        entry: .venv/bin/complexipy
+        language: system
+        pass_filenames: false
+        types: [python]
       - id: types
         name: mypy
         entry: .venv/bin/mypy
