@@ -1,4 +1,4 @@
-# From the top of the checkout: docker build -f packaging/Dockerfile -t incident-commander:0.1.0 .
+# From the top of the checkout: docker build -f packaging/Dockerfile -t incident-commander:0.5.0 .
 FROM python:3.11-slim-bookworm AS build
 # Any of "ai aws-ai bench kubernetes".
 ARG EXTRAS=""

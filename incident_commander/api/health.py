@@ -9,6 +9,7 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from ..access.identity import Identity
 from ..domain.health import HealthRow
+from ..domain.release import RELEASE
 from ..store import DatabaseClosed, LedgerReport
 from ..store.upkeep.readiness import Readiness
 from .problems import Problem
@@ -17,6 +18,8 @@ from .services import ApiServices
 PATIENCE_SECONDS = 5.0
 """Timeout for reading the state of the dependencies. Health probes usually time out after ten seconds."""
 
+Status = Literal["ok", "degraded"]
+
 
 class Health(BaseModel):
     """The health of the server.
@@ -24,10 +27,14 @@ class Health(BaseModel):
     It is `degraded` if a configured dependency is not working. Disabled dependencies are ignored.
     """
 
-    status: Literal["ok", "degraded"]
+    status: Status
     dependencies: tuple[HealthRow, ...]
     oldest_undelivered_page_seconds: float | None = Field(
         default=None, description="0 if no page is waiting; null if that is unknown or you may not read it."
+    )
+    version: str | None = Field(default=None, description="The server's version; null if you may not read it.")
+    commit: str | None = Field(
+        default=None, description="The server's git commit; null outside a checkout, or if you may not read it."
     )
 
 
@@ -50,10 +57,15 @@ def health_router(services: ApiServices, identity: Identity) -> APIRouter:
             down = HealthRow(name="database", state="down", detail=f"Alerts cannot be stored: {unwritable}.")
             dependencies = tuple(down if (row.name, row.state) == ("database", "ok") else row for row in dependencies)
         well = all(row.state in ("ok", "off") for row in dependencies)
+        status: Status = "ok" if well else "degraded"
         if not (identity.nobody.rights.has("read") or (await identity.or_nobody(request)).rights.has("read")):
-            dependencies, page_age = (), None
+            return Health(status=status, dependencies=())
         return Health(
-            status="ok" if well else "degraded", dependencies=dependencies, oldest_undelivered_page_seconds=page_age
+            status=status,
+            dependencies=dependencies,
+            oldest_undelivered_page_seconds=page_age,
+            version=RELEASE.version,
+            commit=RELEASE.commit,
         )
 
     @router.get("/api/ledger/verify", responses={503: {"model": Problem}}, summary="Check the whole ledger")

@@ -6,6 +6,7 @@ import os
 import sys
 from collections.abc import Iterable
 from importlib import import_module
+from typing import Annotated
 
 import typer
 
@@ -102,8 +103,7 @@ def command_line(commands: Iterable[str] = COMMANDS, *, summaries_only: bool = F
         pretty_exceptions_enable=False,
         rich_markup_mode=None,
     )
-    # Without a callback, typer drops the name of a single command.
-    app.callback()(lambda: None)
+    app.callback()(_global_options)
     for command in commands:
         target, summary = _COMMANDS[command]
         module, name = target.split(":")
@@ -116,6 +116,26 @@ def command_line(commands: Iterable[str] = COMMANDS, *, summaries_only: bool = F
         else:
             app.command(command, help=found.__doc__ or summary, short_help=summary)(found)
     return app
+
+
+def _print_version(asked: bool) -> None:
+    if not asked:
+        return
+    from ..domain.release import RELEASE  # imported here, so that `--help` stays fast
+
+    typer.echo(f"incident-commander {RELEASE}")
+    raise typer.Exit
+
+
+def _global_options(
+    version: Annotated[
+        bool,
+        typer.Option(
+            "--version", callback=_print_version, is_eager=True, help="Show the version and, in a checkout, the commit."
+        ),
+    ] = False,
+) -> None:
+    """Declare the options that come before a command. Without a callback, typer drops the name of a single command."""
 
 
 def _mistakes() -> dict[type[Exception], str]:

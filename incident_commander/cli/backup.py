@@ -9,8 +9,9 @@ from typing import Annotated
 import typer
 from sqlalchemy.exc import SQLAlchemyError
 
+from ..domain.release import RELEASE, Release
 from ..domain.settings import Settings, read_settings
-from ..operating.backup import BackupRefused, back_up, restore_from
+from ..operating.backup import BackupRefused, back_up, release_of, restore_from
 from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, LedgerReport, shown_url
 from ..store.upkeep.outage import brief
 from .exits import fail
@@ -26,6 +27,7 @@ def backup(file: Annotated[Path, typer.Argument(help="The zip file to create.")]
         made = back_up(settings, file)
     typer.echo(f"wrote {sum(made.rows.values())} rows of {len(made.rows)} tables to {file}")
     typer.echo("Restoring it needs the same IC_SECRET_KEY." if settings.secret_key else "It contains the private keys.")
+    typer.echo(_origin(RELEASE))
 
 
 def restore(
@@ -44,11 +46,18 @@ def restore(
         made, loaded = restore_from(settings, file)
     where = shown_url(settings.resolved_database_url())
     typer.echo(f"restored {sum(loaded.rows.values())} rows from {made.made_at:%Y-%m-%d %H:%M:%S} UTC to {where}")
+    typer.echo(_origin(release_of(file)))
     if foreign := sorted(made.rows.keys() - loaded.rows.keys()):
         typer.echo(f"tables of other programs are in the file and were not restored: {', '.join(foreign)}", err=True)
     with _reported("the restored ledger cannot be checked"):
         report = asyncio.run(_verify(settings))
     show_report(report)
+
+
+def _origin(release: Release | None) -> str:
+    if release is None:
+        return "The backup does not record which version made it. Only versions 0.5 and later record this."
+    return f"The backup was made by version {release}."
 
 
 async def _verify(settings: Settings) -> LedgerReport:

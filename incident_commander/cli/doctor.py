@@ -5,6 +5,7 @@ from pathlib import Path
 
 import typer
 
+from ..domain.release import RELEASE
 from ..domain.settings import read_settings
 from .checks.report import examine
 from .options import AsJson
@@ -79,7 +80,8 @@ def doctor(
         raise typer.Exit(0 if print_services(settings, as_json=json) else 1)
     rows = examine(settings, deliver=deliver)
     if json:
-        typer.echo(dumps({"checks": [row.model_dump(exclude={"unproven"}) | {"result": row.result} for row in rows]}))
+        checks = [row.model_dump(exclude={"unproven"}) | {"result": row.result} for row in rows]
+        typer.echo(dumps({"checks": checks, "version": RELEASE.version, "commit": RELEASE.commit}))
     else:
         for row in rows:
             link = f" See {settings.resolved_public_url()}{row.link}" if row.link else ""

@@ -10,6 +10,7 @@ from zipfile import ZIP_DEFLATED, BadZipFile, ZipFile
 from pydantic import ValidationError
 
 from ..domain.base import UtcDatetime
+from ..domain.release import RELEASE, Release
 from ..domain.settings import Settings
 from ..store import migrate, shown_url
 from ..store.ledger_key import LedgerKey
@@ -19,6 +20,9 @@ from .data_folder import prepare_data_folder
 from .keys import LEDGER_FILE, given_ledger_key
 
 _MANIFEST, _ROWS = "manifest.json", "database.ndjson"
+_RELEASE = "release.json"
+"""The release that made the backup. It has its own file, because older versions refuse a manifest with new fields."""
+_DAMAGE = (BadZipFile, zlib.error, EOFError, KeyError, ValidationError)
 
 
 class BackupRefused(Exception):
@@ -48,6 +52,7 @@ def back_up(settings: Settings, path: Path) -> Manifest:
                 backup.write(each, f"{name}/{each.name}")
         manifest = Manifest(revision=dumped.revision, rows=dumped.rows, made_at=made_at, ledger_key=key.fingerprint)
         backup.writestr(_MANIFEST, manifest.model_dump_json(indent=1))
+        backup.writestr(_RELEASE, RELEASE.model_dump_json(indent=1))
     return manifest
 
 
@@ -77,6 +82,15 @@ def restore_from(settings: Settings, path: Path) -> tuple[Manifest, Dumped]:
     return manifest, loaded
 
 
+def release_of(path: Path) -> Release | None:
+    """Return the release that made a backup, or None if the backup has no readable record of it."""
+    try:
+        with ZipFile(path) as backup:
+            return Release.model_validate_json(backup.read(_RELEASE), extra="ignore")
+    except _DAMAGE:
+        return None
+
+
 def _checked(path: Path) -> Manifest:
     try:
         with ZipFile(path) as backup:
@@ -84,7 +98,7 @@ def _checked(path: Path) -> Manifest:
                 raise BackupRefused(f"{damaged} in {path} is damaged; use another backup")
             backup.getinfo(_ROWS)
             return Manifest.model_validate_json(backup.read(_MANIFEST))
-    except (BadZipFile, zlib.error, EOFError, KeyError, ValidationError) as error:
+    except _DAMAGE as error:
         raise BackupRefused(f"{path} is damaged, or was not written by `incident-commander backup`") from error
 
 

@@ -14,6 +14,7 @@ from ..access import Operator, TooManyAttempts, Unauthenticated
 from ..access.overview import ACCOUNT_PATH
 from ..access.rights import RIGHTS
 from ..domain.health import SETUP_PATH
+from ..domain.release import RELEASE
 from ..ingest import CannotRegroup
 from ..response.approvals import NotAwaiting
 from ..response.manual import NotPossible
@@ -53,6 +54,7 @@ class OperatorState(rx.State):
         rights: The rights that the viewer has for at least one service.
         closed: Whether the viewer is denied access to this page.
         ways: The sign-in methods that are available in addition to the operator token: `password`, `oidc`, or both.
+        release: The server's version and commit. As in `/health`, only viewers who can read all incidents get it.
         busy: The name of the control whose action is running. It is empty if no action is running.
         told_by: The control that `notice` and `problem` belong to.
         about: The title of the incident that `notice` and `problem` refer to. It is empty unless they refer to exactly
@@ -64,6 +66,7 @@ class OperatorState(rx.State):
     rights: list[str] = []
     closed: bool = False
     ways: list[str] = []
+    release: str = ""
     busy: str = ""
     told_by: str = ""
     notice: str = ""
@@ -83,6 +86,7 @@ class OperatorState(rx.State):
         self.operator, self.rights = who.name, [right for right in RIGHTS if who.rights.has_somewhere(right)]
         self.closed = allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
         self.closed |= path.rstrip("/") == SETUP_PATH and not who.rights.has("read")
+        self.release = str(RELEASE) if who.rights.has("read") else ""
         ways = ["oidc"] if access().identity.settings.oidc_issuer else []
         # The pages say elsewhere that the database is away.
         with contextlib.suppress(DatabaseClosed, SQLAlchemyError):

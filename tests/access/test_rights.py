@@ -16,6 +16,7 @@ from incident_commander.access.rules import rules
 from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.api.guards.gate import rule_of
 from incident_commander.domain.plan import Plan
+from incident_commander.domain.release import RELEASE
 from incident_commander.store.manual_changes import append
 from incident_commander.ui import app, reflex_internals, services
 from incident_commander.ui.gate import EventGate
@@ -200,8 +201,11 @@ async def test_the_public_reads_only_what_was_made_public(tmp_path):
             await team.operator.post(f"{at}/edit", json={"public": public})
             assert (await team.visitor().get(at)).status_code == status
             assert (await team.visitor().get("/api/incidents")).status_code == 401
-        assert (await team.visitor().get("/health")).json()["dependencies"] == []
-        assert (await team.operator.get("/health")).json()["dependencies"]
+        hidden = (await team.visitor().get("/health")).json()
+        assert (hidden["dependencies"], hidden["version"], hidden["commit"]) == ([], None, None)
+        shown = (await team.operator.get("/health")).json()
+        assert shown["dependencies"]
+        assert (shown["version"], shown["commit"]) == (RELEASE.version, RELEASE.commit)
 
 
 async def test_a_responder_for_a_team_lists_the_silences_of_its_services(team):

@@ -14,6 +14,7 @@ from typer.testing import CliRunner
 from incident_commander.cli import command_line
 from incident_commander.cli.checks.intake import intake_rows
 from incident_commander.cli.checks.integrations import integration_rows
+from incident_commander.domain.release import RELEASE
 from incident_commander.domain.settings import Settings
 
 from ..telemetry.json_server import JsonServer, Reply, json_server
@@ -43,7 +44,9 @@ def doctor(*urls: str, deliver: bool = False, **env: str) -> tuple[int, dict[str
         env |= {"IC_PORT": str(free.getsockname()[1]), "IC_NOTIFY_URLS": json.dumps(urls)}
     done = CliRunner().invoke(command_line(["doctor"]), ["doctor", "--json", *["--deliver"] * deliver], env=env)
     assert "hunter2" not in done.output
-    return done.exit_code, {row["name"]: row for row in json.loads(done.stdout)["checks"]}
+    report = json.loads(done.stdout)
+    assert (report["version"], report["commit"]) == (RELEASE.version, RELEASE.commit)
+    return done.exit_code, {row["name"]: row for row in report["checks"]}
 
 
 def test_what_is_only_configured_is_not_ok_until_it_is_delivered_to(server: JsonServer) -> None:
@@ -52,7 +55,8 @@ def test_what_is_only_configured_is_not_ok_until_it_is_delivered_to(server: Json
     env |= {"IC_HEARTBEAT_URL": f"{server.url}/hunter2"}
     status, rows = doctor(channel, **env)
     assert (status, server.requests) == (0, [])
-    assert {name for name, row in rows.items() if row["result"] == "ok"} == {"python", "javascript", "port"}
+    assert {name for name, row in rows.items() if row["result"] == "ok"} == {"version", "python", "javascript", "port"}
+    assert rows["version"]["detail"] == str(RELEASE)
     for name in ("notifications", "slack"):
         assert (rows[name]["state"], rows[name]["result"]) == ("ok", "untested")
         assert "doctor --deliver" in rows[name]["detail"]

@@ -4,9 +4,11 @@ import json
 import subprocess
 import sys
 
+import pytest
 from typer.testing import CliRunner
 
 from incident_commander.cli import command_line
+from incident_commander.domain.release import RELEASE
 
 from ..running import REPOSITORY
 
@@ -30,6 +32,12 @@ def test_help_lists_the_commands_as_they_describe_themselves():
     quick, complete = (CliRunner().invoke(command_line(summaries_only=only), ["--help"]) for only in (True, False))
     assert "Diagnose a recorded incident" in quick.output
     assert quick.output == complete.output
+
+
+@pytest.mark.parametrize("summaries_only", [True, False])
+def test_version_prints_the_release(summaries_only):
+    done = CliRunner().invoke(command_line(["secret-key"], summaries_only=summaries_only), ["--version"])
+    assert (done.exit_code, done.output) == (0, f"incident-commander {RELEASE}\n")
 
 
 def test_diagnose_imports_no_library_of_the_server(tmp_path):

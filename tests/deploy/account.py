@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from incident_commander.deploy.synthesis import Template
+from incident_commander.domain.release import RELEASE
 
 from ..loopback.aws.client import REGION, client_of
 from ..loopback.ministack import ministack
@@ -44,7 +45,7 @@ def account(folder: Path, region: str = REGION) -> Iterator[Path]:
     ):
         zone = client("route53").create_hosted_zone(Name="example.com", CallerReference="test")["HostedZone"]["Id"]
         client("ecr").create_repository(repositoryName="incident-commander")
-        client("ecr").put_image(repositoryName="incident-commander", imageTag="0.1.0", imageManifest="{}")
+        client("ecr").put_image(repositoryName="incident-commander", imageTag=RELEASE.version, imageManifest="{}")
         file = folder / "stages.toml"
         stages = EXAMPLE.read_text().replace(REGION, region)
         file.write_text(stages.replace("Z0123456789ABCDEFGHIJ", zone.rpartition("/")[2]))

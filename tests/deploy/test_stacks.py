@@ -24,6 +24,7 @@ from incident_commander.deploy.regions import REGIONS
 from incident_commander.deploy.smoke import SmokeTestResult, smoke_tests
 from incident_commander.deploy.stages import SET_BY_STACK, load_stage
 from incident_commander.deploy.synthesis import Blueprint, synthesise
+from incident_commander.domain.release import RELEASE
 from incident_commander.domain.settings import Settings
 from incident_commander.ingest.sources.aws_changes import change_kinds
 from incident_commander.process import KEEP_ALIVE_SECONDS
@@ -300,7 +301,8 @@ def test_a_deployment_fails_if_its_smoke_tests_reach_nothing(again, monkeypatch,
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "message"), [('"111122223333"', '"999999999999"', "not to 9999"), (":0.1.0", ":9", "push it first")]
+    ("old", "new", "message"),
+    [('"111122223333"', '"999999999999"', "not to 9999"), (f":{RELEASE.version}", ":9", "push it first")],
 )
 def test_nothing_is_applied_to_another_account_or_without_the_image(again, stages, tmp_path, old, new, message):
     (tmp_path / "other.toml").write_text(stages.read_text().replace(old, new))

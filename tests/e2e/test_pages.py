@@ -7,6 +7,7 @@ from uuid import uuid4
 import pytest
 from playwright.sync_api import Page, expect
 
+from incident_commander.domain.release import RELEASE
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.test_less_to_read import MOST_WORDS, words_by_tab
 
@@ -34,6 +35,7 @@ def test_the_landing_page_says_what_this_is_and_leads_on(viewer: Viewer) -> None
     expect(page.get_by_role("link", name="Connect your alerts")).to_have_attribute("href", "/ops/setup#alerts")
     page.get_by_role("link", name="For the engineer on call").click()
     expect(page.locator("#connection")).to_have_attribute("data-state", "live")
+    expect(page.get_by_role("contentinfo")).to_have_text(f"Incident Commander {RELEASE}")
     assert viewer.errors == []
 
 

@@ -1,10 +1,12 @@
 """Backups are tried by restoring them."""
 
 import asyncio
+import json
 import re
 from pathlib import Path
 from zipfile import ZipFile
 
+from incident_commander.domain.release import RELEASE
 from incident_commander.store import shown_url
 from incident_commander.store.dialect import migration_engine
 
@@ -39,6 +41,37 @@ def test_a_restored_installation_has_every_row_goes_on_and_keeps_its_files_priva
     assert command("backup", "third.zip")[0] == 0
     assert command("restore", "third.zip", **ELSEWHERE)[0] == 0
     assert command("ledger", "verify", "--archive", **ELSEWHERE)[0] == 0
+
+
+def copy_with_release(source: str, target: str, release: dict[str, str] | None) -> None:
+    with ZipFile(source) as original, ZipFile(target, "w") as copy:
+        for name in set(original.namelist()) - {"release.json"}:
+            copy.writestr(name, original.read(name))
+        if release:
+            copy.writestr("release.json", json.dumps(release))
+
+
+def test_a_backup_records_the_version_that_made_it_and_older_backups_are_restored(
+    command: Command, history: dict[str, str]
+) -> None:
+    assert f"made by version {RELEASE}." in command("backup", "now.zip", **history)[1]
+    copy_with_release("now.zip", "later.zip", {"version": "9.0.0", "commit": "1a2b3c4d" * 5, "new": "field"})
+    copy_with_release("now.zip", "older.zip", None)
+    for name, says in (
+        ("now", f"made by version {RELEASE}."),
+        ("later", "made by version 9.0.0 (commit 1a2b3c4d)."),
+        ("older", "does not record which version made it"),
+    ):
+        status, output = command("restore", f"{name}.zip", "--into", name)
+        assert (status, says in output) == (0, True), output
+    with ZipFile("now.zip") as backup:  # versions before 0.5 refuse a manifest with any other field
+        assert json.loads(backup.read("manifest.json")).keys() == {
+            "format",
+            "revision",
+            "rows",
+            "made_at",
+            "ledger_key",
+        }
 
 
 def test_nothing_is_overwritten_and_a_wrong_file_or_key_changes_nothing(command: Command, restored: str) -> None:

@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import subprocess
+import tomllib
 
 import pytest
 import yaml
@@ -23,6 +24,20 @@ def run(program, *arguments, **variables):
     done = subprocess.run([program, *arguments], capture_output=True, text=True, env=os.environ | variables)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
+
+
+def test_the_packaging_and_the_manual_use_the_version_in_pyproject():
+    version = tomllib.loads((REPOSITORY / "pyproject.toml").read_text())["project"]["version"]
+    chart = yaml.safe_load((PACKAGING / "helm/Chart.yaml").read_text())
+    assert (chart["version"], chart["appVersion"]) == (version, version)
+    files = [path for path in (*PACKAGING.rglob("*"), *REPOSITORY.glob("docs/**/*.md")) if path.is_file()]
+    tags = [
+        (path, tag) for path in files for tag in re.findall(r"incident-commander:(\d+\.[\d.]*\d)", path.read_text())
+    ]
+    assert {"Dockerfile", "stages.toml"} <= {path.name for path, _ in tags}
+    assert [(path, tag) for path, tag in tags if tag != version] == []
+    series = version.rpartition(".")[0]
+    assert f"\n### Version {series}\n" in (REPOSITORY / "docs/running/upgrade.md").read_text()
 
 
 def test_the_image_has_git_for_mounted_clones():

@@ -2,13 +2,13 @@
 
 import logging
 from collections.abc import Callable
-from importlib.metadata import version
 
 from mcp.server.mcpserver import MCPServer
 from mcp.server.transport_security import TransportSecuritySettings
 from mcp.types import ToolAnnotations
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from ...domain.release import RELEASE
 from ...response.people.assistance import Assistance
 from ...response.people.permission import Permission
 from .investigating import Investigating
@@ -18,7 +18,7 @@ from .tools import Tools
 def mcp_app(assistance: Assistance, permission: Permission) -> ASGIApp:
     """Build the ASGI application for MCP. It expects authorised requests, with the caller in the scope as `user`."""
     logging.getLogger("mcp").setLevel(logging.WARNING)
-    server = MCPServer("incident-commander", version=version("incident-commander"), log_level="WARNING")
+    server = MCPServer("incident-commander", version=RELEASE.version, log_level="WARNING")
     tools = Tools(assistance, permission)
     reading: list[Callable[..., object]] = [tools.list_incidents, tools.explain_incident, tools.read_evidence]
     telemetry = Investigating(assistance, tools, permission.identity.settings)

@@ -18,6 +18,7 @@ from ...consensus.keys import FileKeys
 from ...consensus.known_keys import UnusableKey, known_keys
 from ...domain.ballot import VOTERS
 from ...domain.health import HealthRow
+from ...domain.release import RELEASE
 from ...domain.settings import BadSettings, Settings
 from ...operating.preflight import ignored_settings, port_problem
 from ...store import DatabaseUnusable, LedgerKeyUnusable, UnsupportedDatabase, check_database, shown_url
@@ -33,6 +34,7 @@ NODE_SECONDS = 30.0
 def machine_rows(settings: Settings) -> tuple[HealthRow, ...]:
     """Check that this machine meets the server's requirements. The checks leave no files behind."""
     return (
+        HealthRow(name="version", state="ok", detail=str(RELEASE)),
         HealthRow(name="python", state="ok", detail=f"{sys.version.split()[0]} at {sys.prefix}"),
         _node(),
         *(HealthRow(name="settings", state="degraded", detail=each) for each in ignored_settings()),

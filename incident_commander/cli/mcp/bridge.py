@@ -1,6 +1,5 @@
 """Forwards MCP requests from stdio to a server's HTTP endpoint, which provides the tools and checks all permissions."""
 
-from importlib.metadata import version
 from typing import TypeVar
 
 import httpx
@@ -10,6 +9,7 @@ from mcp.server.stdio import stdio_server
 from pydantic import BaseModel
 
 from ...access.identity import NAME_HEADER
+from ...domain.release import RELEASE
 
 R = TypeVar("R", bound=BaseModel)
 
@@ -33,7 +33,7 @@ async def serve(url: str, token: str) -> None:
             return await _ask(http, url, types.CallToolResult, "tools/call", call)
 
         name = "incident-commander"
-        server = Server(name, version=version(name), on_list_tools=list_tools, on_call_tool=call_tool)
+        server = Server(name, version=RELEASE.version, on_list_tools=list_tools, on_call_tool=call_tool)
         await server.run(read, write, server.create_initialization_options())
 
 

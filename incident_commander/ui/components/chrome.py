@@ -86,6 +86,7 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
             id="content",
             tab_index=-1,
         ),
+        _footer(),
         dialog(
             "menu",
             "Menu",
@@ -100,6 +101,12 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
         operator(),
         toasts(),
     )
+
+
+def _footer() -> rx.Component:
+    """Render the version. It comes from the server's state, because a build of the pages can outlive a version."""
+    release = rx.cond(OperatorState.release != "", f"Incident Commander {OperatorState.release}", "")
+    return rx.el.footer(release, class_name="page-footer")
 
 
 def _stop() -> rx.Component:

@@ -20,6 +20,7 @@ from ...domain.files.toml import read_toml
 from ...domain.incident import Incident
 from ...domain.provenance import Provenance
 from ...domain.record import IncidentRecord
+from ...domain.release import RELEASE
 from ...domain.telemetry import MetricSeries, Window
 from ...replay.metric_traces import kept_traces
 from ...replay.recording import AssumedFigure, Producer, Recording
@@ -100,7 +101,7 @@ class Recorder:
         return Recording(
             recorded_at=datetime.now(UTC),
             versions={
-                "incident-commander": version("incident-commander"),
+                "incident-commander": RELEASE.version,
                 "python": platform.python_version(),
                 "numpy": version("numpy"),
             },

@@ -13,6 +13,7 @@ import httpx
 import pytest
 
 from incident_commander.actions.kubernetes.roles import roles_for
+from incident_commander.domain.release import RELEASE
 from incident_commander.domain.settings import Settings
 from incident_commander.ui.hosting.build import built_pages
 from incident_commander.ui.hosting.cache import cache_folder
@@ -100,12 +101,12 @@ def release(stranger: Team):
 def test_the_chart_is_installed_upgraded_and_uninstalled(release):
     release.helm("lint", "--strict", CHART)
     release.helm("install", "ic", CHART)
-    pod = release.rolled_out("incident-commander:0.1.0", 2)
+    pod = release.rolled_out(f"incident-commander:{RELEASE.version}", 2)
     assert not [each for each in pod["spec"]["volumes"] if "projected" in each]
     assert len(release.objects()) == 5
 
     release.helm("upgrade", *shlex.split(re.search("helm install (.*)", RECIPE)[1]))
-    release.rolled_out("registry.example/incident-commander:0.1.0", 2)
+    release.rolled_out(f"registry.example/incident-commander:{RELEASE.version}", 2)
     assert release.team.get("ingresses", "ic")["spec"]["rules"][0]["host"] == "ic.example.com"
 
     release.helm("upgrade", "ic", CHART, values=VALUES)
