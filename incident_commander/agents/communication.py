@@ -1,7 +1,5 @@
 """The communication agent, which measures customer impact, votes on plans, and writes updates and the postmortem."""
 
-from dataclasses import replace
-
 from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
 from ..analysis.anomalies.metric_kinds import meaning_of
@@ -25,7 +23,7 @@ from .objections import Objection, nobody_notices, objections, overrule
 from .opinions import Opinions, opinions
 from .postmortem import postmortem
 from .preference import abstain, prefer
-from .signs import leads_to_act_on, support_for
+from .signs import leads_without_changes, support_for
 from .updates import Moment, draft_update
 
 __all__ = ["NAME", "CommunicationFindings", "Moment", "draft_update", "examine", "judge", "postmortem"]
@@ -103,7 +101,7 @@ def examine(case: Case) -> CommunicationFindings:
     suffering = by_metrics if share is None else min(1.0, share / SERIOUS_SHARE)
     until = observations.window.end.timestamp()
     paths = follow(observations.traces, min((d.onset for d in symptoms), default=until - RECENT_SECONDS), until)
-    leads = leads_to_act_on(replace(observations, changes=()))
+    leads = leads_without_changes(observations)
     seen = share is not None or bool(observations.metrics)
     readable = (share is not None, bool(observations.metrics), paths.failing >= FEWEST_TRACES)
     in_cluster = opinions(case, affects_customers, relieves_alerts)

@@ -21,7 +21,7 @@ from .coverage import coverage
 from .objections import Objection, objections, overrule, starts_elsewhere
 from .opinions import Opinions, opinions
 from .preference import abstain, prefer
-from .signs import OF_THE_PROCESS, leads_to_act_on
+from .signs import OF_THE_PROCESS, leads_without_changes
 
 NAME = "detection"
 _LEAD_SECONDS = 600.0
@@ -139,7 +139,7 @@ def _leads(observations: Observations) -> list[tuple[ServiceName, Lead]]:
     announced change does not make an anomaly normal.
     """
     pointed: list[tuple[ServiceName, Lead]] = []
-    for lead in leads_to_act_on(replace(observations, changes=())).leads:
+    for lead in leads_without_changes(observations).leads:
         pointed.append((lead.service, lead))
         if lead.fault == "attack_traffic":
             edges = [s.name for s in observations.topology.services if s.kind == "edge" and s.name != lead.service]

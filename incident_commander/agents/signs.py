@@ -11,6 +11,7 @@ from ..analysis.clues import Clue, Lead, Passing
 from ..analysis.logs.patterns import Pattern, rising_patterns
 from ..analysis.root_cause.leads import Leads, leads_in
 from ..analysis.root_cause.load_surges import are_repeated
+from ..analysis.root_cause.reading import reading_of
 from ..analysis.root_cause.releases import blamed_release
 from ..analysis.root_cause.resources import (
     FAULT_OF_RESOURCE,
@@ -220,6 +221,11 @@ def leads_to_act_on(observations: Observations) -> Leads:
         and leads.at(d.series.service, "memory_leak") is not None
     )  # fmt: skip
     return Leads((*leads.leads, *confirmed), leads.passing)
+
+
+def leads_without_changes(observations: Observations) -> Leads:
+    """Return the suspected faults for an agent that does not look at deployments and other changes."""
+    return leads_to_act_on(reading_of(observations).without_changes if observations.changes else observations)
 
 
 def stopped_since(leads: Leads) -> dict[ServiceName, float]:

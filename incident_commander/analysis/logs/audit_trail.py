@@ -21,6 +21,8 @@ _CALL = word_set("call eventname action operation op verb api method command sta
 _OUTCOME = word_set("errorcode outcome result decision status")
 _DENIED = ("denied", "unauthorized", "unauthorised", "forbidden", "not authorized")
 _PAIR = re.compile(r"""(?:"([A-Za-z_][\w.]*)"\s*:|\b([A-Za-z_][\w.]*)=)\s*[\["']*([^\s"',{}\]]+)""")
+_END_OF_QUOTED_KEY = re.compile(r'"\s*:')
+_SOURCE_NAMES = tuple(_SOURCE)
 _ADDRESS = re.compile(
     r"(?<![\d.])\d{1,3}(?:\.\d{1,3}){3}(?![\d.])|(?<![\w:])[0-9a-fA-F]{1,4}(?::[0-9a-fA-F]{0,4}){2,7}"
 )
@@ -74,9 +76,7 @@ def strange_calls(observations: Observations) -> tuple[AuditLine, ...]:
 
 def audit_lines(logs: tuple[LogRecord, ...]) -> Iterator[AuditLine]:
     """Yield every log line that contains an identity, a source and a call."""
-    for record in logs:
-        if not _has_address(record.message) and not any(key.lower() in _SOURCE for key, _ in record.attributes):
-            continue
+    for record in filter(_may_be_audit_line, logs):
         fields: dict[str, str] = {}
         pairs = [(quoted or bare, value) for quoted, bare, value in _PAIR.findall(record.message)]
         for key, value in (*pairs, *record.attributes):
@@ -101,6 +101,20 @@ def bare_names(identity: str) -> frozenset[str]:
     """
     parts = frozenset(re.split(r"[/:@]", identity))
     return frozenset(re.sub(r"^(svc|sa|role|app)[-_]|[-_](svc|sa|role|app)$", "", part) for part in parts)
+
+
+def _may_be_audit_line(record: LogRecord) -> bool:
+    """Rule out a line that has no source, which is much faster than reading its fields."""
+    if not record.attributes:
+        return _may_have_source_field(record.message) and _has_address(record.message)
+    return any(key.lower() in _SOURCE for key, _ in record.attributes) or _has_address(record.message)
+
+
+def _may_have_source_field(message: str) -> bool:
+    if _END_OF_QUOTED_KEY.search(message):
+        return True
+    *before_equal_signs, _ = message.lower().split("=")
+    return any(text.endswith(_SOURCE_NAMES) for text in before_equal_signs)
 
 
 def _has_address(message: str) -> bool:

@@ -143,9 +143,7 @@ def measure_of(
 
 def outcome_label(labels: Mapping[str, str]) -> str:
     """Return the label that holds the result of an operation, or an empty string."""
-    grammar = _grammar()
-    results = f"{grammar.failure}|{grammar.other_results}"
-    return next((name for name in grammar.outcome_labels.split() if re.fullmatch(results, labels.get(name, ""))), "")
+    return next((name for name in _grammar().outcome_labels.split() if _is_result(labels.get(name, ""))), "")
 
 
 def peer_labels() -> tuple[list[str], list[str]]:
@@ -156,6 +154,12 @@ def peer_labels() -> tuple[list[str], list[str]]:
 def failure_pattern() -> str:
     """Return the regular expression for the values of such a label that mean a failure of the server."""
     return _grammar().failure
+
+
+@lru_cache(maxsize=4096)
+def _is_result(value: str) -> bool:
+    grammar = _grammar()
+    return re.fullmatch(f"{grammar.failure}|{grammar.other_results}", value) is not None
 
 
 @lru_cache(maxsize=32768)

@@ -59,6 +59,11 @@ class IncidentReading:
             object.__setattr__(self, "observations", replace(seen, logs=logs))
 
     @cached_property
+    def without_changes(self) -> Observations:
+        """The observations without their changes. It is always the same object, so `reading_of` analyses it once."""
+        return replace(self.observations, changes=())
+
+    @cached_property
     def alerted(self) -> frozenset[ServiceName]:
         """The services that have an alert, either in `alerting` or in the observations."""
         return frozenset((*self.alerting, *(each.service for each in self.observations.alerts if each.service)))

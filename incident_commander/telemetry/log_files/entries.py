@@ -12,7 +12,8 @@ from .lines import COMPLAINTS, LONGEST_ENTRY, Line, level
 
 CONTINUATION = re.compile(
     r'(?:\s|#011)++(?:at \S|File "|\.\.\. \d)|Caused by: |Traceback \(most|PHP (?:Stack trace:| +\d+\. )'
-    r"|.{0,120}?\b(?:DETAIL|HINT|QUERY|CONTEXT|LOCATION|STATEMENT):  "
+    r"|(?=.{0,130}:  )"  # this rules out most lines quickly
+    r".{0,120}?\b(?:DETAIL|HINT|QUERY|CONTEXT|LOCATION|STATEMENT):  "
 )
 """A pattern for lines that continue an entry although they have a timestamp of their own."""
 _TOGETHER_SECONDS = 2  # the lines of an entry are written at once, but a collector may stamp them a little apart
