@@ -266,6 +266,14 @@ def aws(runs: Runs = 20, as_json: Json = False) -> None:
 
 
 @app.command()
+def sources(as_json: Json = False) -> None:
+    """Time a risk scan of 1,000 services, the parsing of very long log lines, and the reaction to a busy Loki."""
+    from .sources import source_figures
+
+    _print(source_figures(), as_json)
+
+
+@app.command()
 def start(runs: Runs = 5, as_json: Json = False) -> None:
     """Measure how long scripts/up takes to serve the pages on the first and second start in a fresh clone."""
     from .start import start_figures

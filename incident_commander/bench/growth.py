@@ -7,8 +7,6 @@ series.
 
 import asyncio
 import contextlib
-import shutil
-import subprocess
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
@@ -28,8 +26,7 @@ from ..response.follow_up import AFTER, THEN_EVERY
 from ..response.last_check import last_check
 from ..store import workflow_url
 from ..store.url import sqlite_file
-from .chaos.servers import START_SECONDS, NotInstalled
-from .process_group import ProcessGroup, free_port
+from .prometheus import prometheus_with
 
 OPEN_INCIDENTS = 300
 """The number of open incidents that `megabytes_a_day` is scaled to."""
@@ -187,22 +184,11 @@ def _size(url: str) -> int:
         engine.dispose()
 
 
-@contextlib.contextmanager
-def preloaded_prometheus(folder: Path, services: Sequence[str], began: datetime, lasts: timedelta) -> Iterator[str]:
+def preloaded_prometheus(
+    folder: Path, services: Sequence[str], began: datetime, lasts: timedelta
+) -> contextlib.AbstractContextManager[str]:
     """Start a Prometheus server that is preloaded with the samples for the whole measurement, and yield its URL."""
-    if not (shutil.which("prometheus") and shutil.which("promtool")):
-        raise NotInstalled("install prometheus")
-    samples, data, configuration = folder / "samples.txt", folder / "prometheus", folder / "prometheus.yml"
-    samples.write_text("".join(_samples(services, began, lasts)) + "# EOF\n", "utf-8")
-    configuration.write_text("", "utf-8")
-    fill: list[str | Path] = ["promtool", "tsdb", "create-blocks-from", "openmetrics", samples, data]
-    subprocess.run(fill, check=True, capture_output=True)
-    address = f"127.0.0.1:{free_port()}"
-    options = [f"--config.file={configuration}", f"--storage.tsdb.path={data}", f"--web.listen-address={address}"]
-    with ProcessGroup(["prometheus", *options], log=folder / "prometheus.log") as group:
-        url = f"http://{address}"
-        group.wait_until(lambda: httpx.get(f"{url}/-/ready", timeout=2).is_success, START_SECONDS, "a ready Prometheus")
-        yield url
+    return prometheus_with(folder, _samples(services, began, lasts))
 
 
 def _samples(services: Sequence[str], began: datetime, lasts: timedelta) -> Iterator[str]:

@@ -6,6 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from incident_commander.bench.sources import LONG_LINES
 from incident_commander.domain.telemetry import Incomplete, Window
 from incident_commander.telemetry.case_folder.log_fields import fields_in
 from incident_commander.telemetry.loki import LokiAt, LokiSource
@@ -178,8 +179,6 @@ async def test_lines_that_were_read_count_if_the_rest_fails(loki: FakeLoki, sour
     assert "from loud, quiet to read them all" in found.gaps[0].reason
 
 
-@pytest.mark.parametrize("line", ['msg="' + "a" * 250_000, 'msg="' + "\\" * 250_000, "msg=v " * 40_000, "a" * 250_000])
-def test_a_long_line_that_is_no_logfmt_is_read_quickly(line: str) -> None:
-    began = time.process_time()
+@pytest.mark.parametrize("line", LONG_LINES, ids=range(len(LONG_LINES)))
+def test_a_long_line_that_is_not_logfmt_is_plain_text(line: str) -> None:
     assert fields_in(line) is None
-    assert time.process_time() - began < 0.5

@@ -1,6 +1,5 @@
 """A Loki that is down, slow, restricted or something else: a gap says so and how to fix it."""
 
-import time
 from datetime import UTC, datetime, timedelta
 from email.utils import format_datetime
 
@@ -113,9 +112,8 @@ async def test_a_busy_server_is_asked_again_when_it_says(loki: FakeLoki, source:
 
 async def test_a_server_that_is_busy_for_long_is_a_gap_at_once(loki: FakeLoki, source: LokiSource) -> None:
     loki.answer = lambda asked: Reply("too many outstanding requests", 429, {"Retry-After": "3600"})
-    began = time.monotonic()
     assert "429: too many outstanding requests" in (await gap_of(source)).reason
-    assert time.monotonic() - began < 5
+    assert len(loki.asked) == 1
 
 
 @pytest.mark.parametrize(
