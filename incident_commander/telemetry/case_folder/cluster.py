@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import cache
 from pathlib import Path
 
 from ...domain.base import utc_now
@@ -51,12 +52,19 @@ def _without_garbage_collection() -> Iterator[None]:
     try:
         yield
     finally:
-        if not gc.get_freeze_count():
+        if not _has_frozen_objects():
+            _has_frozen_objects.cache_clear()  # the process may freeze some later
             # This moves the new objects to the oldest generation, so that the next collection does not scan them all.
             gc.freeze()
             gc.unfreeze()
         if was_enabled:
             gc.enable()
+
+
+@cache
+def _has_frozen_objects() -> bool:
+    """Return whether `gc.freeze` was called. This is cached, because counting the objects visits each of them."""
+    return gc.get_freeze_count() > 0
 
 
 @_without_garbage_collection()
