@@ -44,6 +44,7 @@ from .telemetry import (
 from .traits import LIVE, Traits
 
 T = TypeVar("T")
+D = TypeVar("D")
 
 RAISE_LIMIT = "request a higher limit for the account"
 """The advice that marks a gap or an error as caused by AWS throttling."""
@@ -61,7 +62,7 @@ class SourceUnavailable(Exception):
         self.gaps = (gap, *more)
 
 
-async def read_or(gaps: list[Gap], read: Callable[[], Awaitable[T]], otherwise: T) -> T:
+async def read_or(gaps: list[Gap], read: Callable[[], Awaitable[T]], otherwise: D) -> T | D:
     """Return a source's result, or `otherwise` if the source is unavailable. Any gaps are appended to `gaps`.
 
     `read` is a function because a task can be cancelled before it starts. A coroutine would then never be awaited.
