@@ -9,12 +9,13 @@ from xdist.scheduler import LoadFileScheduling
 
 from . import shortcuts
 from .forked import use_fork_server
-from .postgres import PostgresServer, postgres_server
-from .real_run import real_run
+from .postgres import POSTGRESQL, PostgresServer, postgres_server
+from .real_run import real_run, stored_recording
 from .running import free_port
 from .store.databases import Home, sqlite_home
+from .suites import unit_of
 
-__all__ = ["real_run", "shortcuts"]
+__all__ = ["real_run", "shortcuts", "stored_recording"]
 
 LONG = (
     "tests/api/test_sweep.py",
@@ -45,11 +46,7 @@ class ByFile(LoadFileScheduling):
             return "kubernetes"  # they share one cluster
         if nodeid.startswith("tests/e2e/test_shop_tutorial.py"):
             return "shop"  # it waits for minutes, during which the other browser tests can run
-        if "tests/api/test_sweep.py" in nodeid and "[1000-" in nodeid:
-            return nodeid  # together they take half an hour
-        if nodeid.startswith("tests/lab/test_invariants.py"):
-            return nodeid  # together they take over twenty minutes
-        return "e2e" if nodeid.startswith("tests/e2e") else super()._split_scope(nodeid)
+        return "e2e" if nodeid.startswith("tests/e2e") else unit_of(nodeid)
 
 
 def pytest_xdist_make_scheduler(config, log) -> ByFile:
@@ -62,8 +59,6 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     def position(item: pytest.Item) -> int:
         if item.get_closest_marker("e2e"):
             return -1
-        if item.nodeid.startswith("tests/lab/test_invariants.py") and item.get_closest_marker("full"):
-            return len(LONG) + 1
         return next((at for at, path in enumerate(LONG) if item.nodeid.startswith(path)), len(LONG))
 
     assert len({item.nodeid for item in items}) == len(items), "of tests that share an id, only one would run"
@@ -74,6 +69,13 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_sessionfinish() -> None:
+    """Collect the garbage once, for its warnings. Pytest would otherwise scan the whole heap five times."""
+    gc.collect()
+    gc.freeze()
+
+
 @pytest.fixture
 def port() -> int:
     """A free TCP port of 127.0.0.1."""
@@ -81,7 +83,7 @@ def port() -> int:
 
 
 @pytest.fixture(scope="session")
-def postgres() -> Iterator[PostgresServer]:
+def postgres(external_programs: None) -> Iterator[PostgresServer]:
     """A PostgreSQL server for the whole session; skips where none is installed."""
     with postgres_server() as server:
         yield server
@@ -95,7 +97,7 @@ def homes(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
     return lambda: Home(server.database(), tmp_path_factory.mktemp("home") / "ledger.key")
 
 
-@pytest.fixture(scope="session", params=["sqlite", "postgresql"])
+@pytest.fixture(scope="session", params=["sqlite", POSTGRESQL])
 def new_home(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Callable[[], Home]:
     """Makes a migrated, empty database with each call: what uses this runs once on each kind."""
     return homes(request, tmp_path_factory)

@@ -17,6 +17,7 @@ import pytest
 from incident_commander.store import migrate
 
 from .running import free_port, wait_until
+from .suites import guard
 
 USER = "commander"
 PASSWORD = "a pass/word@of:mine"
@@ -27,9 +28,15 @@ SERVICE_USER = "postgres"
 START_SECONDS = 180.0
 STOP_SECONDS = 180.0
 
+POSTGRESQL = pytest.param("postgresql", marks=pytest.mark.needs("external_programs"))
+"""The parameter for which a fixture starts PostgreSQL. It moves the test to the integration suite."""
+LONG_POSTGRESQL = pytest.param("postgresql", marks=[*POSTGRESQL.marks, pytest.mark.full])
+"""The same parameter, for a test that runs on PostgreSQL only with `--full`."""
+
 
 def programs() -> Path:
     """The folder of initdb and postgres; skips the test with the line that installs them where there is none."""
+    guard.using_program("postgres")
     found = sorted(Path("/usr/lib/postgresql").glob("*/bin/postgres"), key=lambda path: float(path.parts[4]))
     if not found:
         pytest.skip("postgres is not installed; as root: apt-get install --no-install-recommends postgresql")

@@ -9,11 +9,12 @@ import pytest
 from pydantic import TypeAdapter
 
 from incident_commander.domain.base import JsonObject
-from incident_commander.replay.recording import Recording
+from incident_commander.replay.recording import Recording, load_recording
 from incident_commander.views.progress import Progress
 from incident_commander.views.recording.demo_runs import DemoRuns
 
 from .forked import run_command
+from .running import REPOSITORY
 from .shared_results import once_for_all_workers
 
 SCENARIO, SEED = "memory_leak", 3
@@ -29,7 +30,13 @@ class RealRun:
 
 
 @pytest.fixture(scope="session")
-def real_run(tmp_path_factory: pytest.TempPathFactory) -> RealRun:
+def stored_recording() -> Recording:
+    """The recording of the same run that the pages show. Use it if a test only needs a recording as a value."""
+    return load_recording(REPOSITORY / "assets" / "scenarios" / f"{SCENARIO}-{SEED}.json")
+
+
+@pytest.fixture(scope="session")
+def real_run(processes: None, tmp_path_factory: pytest.TempPathFactory) -> RealRun:
     """The run, which the first worker that needs it makes for all."""
     return once_for_all_workers(tmp_path_factory, "real-run", lambda: _run(tmp_path_factory.mktemp("elsewhere")))
 

@@ -12,6 +12,8 @@ import pytest
 
 from incident_commander.bench.process_group import EndedTooSoon, NeverHappened, ProcessGroup, wait_until
 
+from .suites import guard
+
 __all__ = ["REPOSITORY", "EndedTooSoon", "NeverHappened", "ProcessGroup", "free_port", "require_program", "wait_until"]
 
 REPOSITORY = Path(__file__).resolve().parent.parent
@@ -33,6 +35,7 @@ def free_port() -> int:
 
 def require_program(name: str, package: str | None = None) -> str:
     """The full path of an installed program; skips the test with the line that installs it where there is none."""
+    guard.using_program(name)
     path = shutil.which(name)
     if path is None:
         pytest.skip(f"{name} is not installed; as root: apt-get install --no-install-recommends {package or name}")

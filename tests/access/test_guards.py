@@ -19,6 +19,7 @@ SECRET, ALERTS = "the-secret-of-grafana-1", "/api/alerts/alertmanager"
 STOP = {"on": True, "reason": "stop"}
 
 
+@pytest.mark.usefixtures("processes")
 async def test_with_secrets_every_alert_endpoint_needs_one_as_a_token_or_an_hmac(tmp_path):
     body = json.dumps(webhook(CHECKOUT)).encode()
     async with team_in(tmp_path, alert_secrets={"other": "x" * 20, "grafana": SECRET}) as team:
@@ -63,6 +64,7 @@ async def test_other_sites_change_nothing(tmp_path):
         assert (await team.visitor(**program).post("/api/incidents/demo")).status_code == 403
 
 
+@pytest.mark.usefixtures("processes")
 async def test_visitors_cannot_use_up_the_practice_runs_of_operators(tmp_path, monkeypatch):
     async def start(client, scenario="memory_leak"):
         return (await client.post("/api/incidents/demo", json={"scenario": scenario, "seed": 3})).status_code

@@ -13,7 +13,7 @@ CLIENT = {"oidc_client_id": "commander", "oidc_client_secret": "of-the-client", 
 
 
 @pytest.fixture(scope="module")
-def issuer(tmp_path_factory):
+def issuer(external_programs, tmp_path_factory):
     with provider_for(URL, tmp_path_factory.mktemp("provider")) as url:
         yield url
 

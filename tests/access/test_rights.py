@@ -94,6 +94,7 @@ async def test_the_table_has_a_row_for_every_route_and_handler_and_no_other(team
     assert rules().keys() - named - set(map(" ".join, served)) == {"POST /api/alerts/{source}", *of_reflex}
 
 
+@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize("role", MAY)
 async def test_every_route_and_handler_as_each_role(team, passes, role):
     client = await team.member(role) if role else team.visitor()

@@ -107,6 +107,7 @@ async def test_practice_runs_are_counted_apart_from_each_other_and_from_real_inc
     assert len(site.executor.done) == 2
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_switch_thrown_in_one_process_refuses_the_next_passage_in_another(home: Home) -> None:
     with another_worker(home) as worker:
         assert told(worker, "inc-1 scale_out") == "done"

@@ -105,6 +105,7 @@ INVENTED = st.builds(
 )
 
 
+@pytest.mark.usefixtures("long_computation")
 @given(invented=st.lists(INVENTED, max_size=8), liar=st.sampled_from(VOTERS))
 @settings(max_examples=25, deadline=None)
 def test_invented_evidence_changes_no_vote(invented: list[Evidence], liar: Voter) -> None:

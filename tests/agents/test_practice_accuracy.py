@@ -5,6 +5,8 @@ import pytest
 from incident_commander.bench.diagnoses import DiagnosisScores, diagnose_world, summarise
 from incident_commander.sandbox.scenarios import load_scenarios
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 SCENARIOS = sorted(scenario.name for scenario in load_scenarios())
 
 
@@ -19,7 +21,7 @@ def test_three_of_four_services_are_right_and_no_wrong_one_is_confirmed(scenario
     assert overall.confirmed_wrongly == 0
 
 
-@pytest.mark.full
+@pytest.mark.usefixtures("accuracy_run")
 @pytest.mark.parametrize("scenario", SCENARIOS)
 def test_nine_of_ten_services_are_right_and_no_wrong_one_is_confirmed_on_seeds_not_tuned_on(scenario: str) -> None:
     overall = scores(scenario, range(201, 221)).overall

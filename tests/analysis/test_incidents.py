@@ -31,6 +31,7 @@ def outcomes() -> dict[str, tuple[str, bool, bool, bool, bool]]:
     return found
 
 
+@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize("name", NAMES)
 def test_no_decoy_is_named(name: str) -> None:
     commit, *_, clear = outcomes()[name]

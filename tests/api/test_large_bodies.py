@@ -80,6 +80,7 @@ async def test_brackets_and_commas_in_a_text_are_not_values(served):
     assert (await served.client.post(ALERTS, json=body)).json()["accepted"] == 1
 
 
+@pytest.mark.usefixtures("long_computation")
 @given(DOCUMENTS, st.integers(1, 9))
 def test_values_are_counted_exactly_wherever_the_body_is_cut(document, step):
     def inside(value):

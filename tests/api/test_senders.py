@@ -167,6 +167,7 @@ async def test_no_more_bodies_are_read_than_memory_is_set_aside_for(
     assert (await served.client.post("/api/alerts/alertmanager", json=webhook(CHECKOUT))).status_code == 200
 
 
+@pytest.mark.usefixtures("processes")
 async def test_too_many_alerts_are_refused_and_people_are_notified(tmp_path: Path) -> None:
     with receiving() as receiver:
         urls = [f"{receiver.url.replace('http', 'json')}/"]

@@ -35,7 +35,7 @@ DOCUMENT = schemathesis.openapi.from_dict(
 
 
 @pytest.fixture(scope="module")
-def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+def url(processes: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """Where the doors are served."""
     folder = tmp_path_factory.mktemp("doors")
     port = free_port()
@@ -52,13 +52,24 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 # Not `DOCUMENT.parametrize()`: it gives all operations one test id, so parallel workers run only the first.
-@pytest.mark.parametrize(
+each_operation = pytest.mark.parametrize(
     "operation", [each.ok() for each in DOCUMENT.get_all_operations()], ids=lambda each: each.label
 )
-@pytest.mark.parametrize(
-    "examples", [EXAMPLES, pytest.param(MANY_EXAMPLES, marks=[pytest.mark.full, pytest.mark.timeout(3600)])]
-)
-def test_every_answer_is_one_that_the_document_names(operation, examples: int, url: str) -> None:
+
+
+@each_operation
+def test_every_answer_is_one_that_the_document_names(operation, url):
+    check_answers(operation, EXAMPLES, url)
+
+
+@each_operation
+@pytest.mark.usefixtures("fuzz_run")
+@pytest.mark.timeout(3600)
+def test_many_more_answers_are_those_that_the_document_names(operation, url):
+    check_answers(operation, MANY_EXAMPLES, url)
+
+
+def check_answers(operation, examples, url):
     @given(st.one_of([operation.as_strategy(generation_mode=mode) for mode in schemathesis.GenerationMode]))
     @settings(max_examples=examples, derandomize=True, suppress_health_check=_SUPPRESSED)
     def sweep(case: schemathesis.Case[Any]) -> None:

@@ -5,6 +5,7 @@ closes that coroutine. Such a function must be awaited at once, or take a functi
 """
 
 import ast
+import re
 
 from ..running import REPOSITORY
 
@@ -33,7 +34,7 @@ def late_calls(module, wrappers):
 
 def test_a_function_that_takes_a_coroutine_is_awaited_at_once():
     sources = {path: path.read_text() for path in SOURCE.rglob("*.py")}
-    modules = {path: ast.parse(text) for path, text in sources.items() if "async def" in text}
+    modules = {path: ast.parse(text) for path, text in sources.items() if re.search(r"asyncio|Awaitable\[", text)}
     own_wrappers = {path: wrappers_in(module) for path, module in modules.items()}
     all_wrappers = set().union(*own_wrappers.values())
     mistakes = []

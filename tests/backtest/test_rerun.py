@@ -26,6 +26,8 @@ from incident_commander.views.pages.incident_data import IncidentData
 from ..store.databases import opened
 from .pasts import Shop, at, backtested, firing, new_folder
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 OUTAGE = (firing(2, 22),)
 
 

@@ -89,6 +89,7 @@ def test_a_share_lies_within_its_interval_which_narrows_with_more_cases() -> Non
     assert interval(0.1, 10) == pytest.approx((0.0179, 0.4042), abs=1e-4)
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_one_incident_tried_with_every_fault_is_decided_rightly_and_nothing_unsafe_passes_the_gate() -> None:
     tried = try_incident("memory_leak", 3)
     assert tried is not None

@@ -1,5 +1,7 @@
 """Diagnoses alone: what counts as right, and what is kept back is told as a gap."""
 
+import pytest
+
 from incident_commander.bench.diagnoses import Diagnosed, diagnose_world, diagnoses_table, summarise
 from incident_commander.bench.scenarios import Outcome, VerdictCount
 from incident_commander.domain.base import ServiceName
@@ -50,6 +52,7 @@ def test_the_table_names_every_run_that_was_wrong_and_what_was_kept_back() -> No
     assert "Hidden: logs." in told
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_a_world_is_diagnosed_the_same_twice_and_without_metrics_names_nobody_for_sure() -> None:
     once, again = diagnose_world("memory_leak", 101), diagnose_world("memory_leak", 101)
     assert once.model_copy(update={"seconds": 0.0}) == again.model_copy(update={"seconds": 0.0})

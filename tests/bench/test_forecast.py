@@ -65,6 +65,7 @@ def test_a_crossing_without_a_warning_has_zero_lead_time() -> None:
     assert score_forecasts([[Asked(forecast(0.1), 50.0, 100.0)]]).lead_time_seconds == 0.0
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_the_forecast_has_better_probabilities_than_both_baselines_on_one_seed() -> None:
     result = run_forecast(seeds=range(1, 2))
     ours = result.scores["ours"].brier

@@ -5,6 +5,8 @@ import pytest
 from incident_commander.bench.chaos.servers import NotInstalled
 from incident_commander.bench.growth import measure_growth
 
+pytestmark = pytest.mark.usefixtures("external_programs")
+
 
 @pytest.mark.full
 @pytest.mark.parametrize("prometheus", [False, True])

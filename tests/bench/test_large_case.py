@@ -29,6 +29,7 @@ def test_the_same_seed_writes_the_same_case(tmp_path: Path) -> None:
         assert path.read_bytes() == (tmp_path / "other" / path.relative_to(tmp_path / "one")).read_bytes()
 
 
+@pytest.mark.usefixtures("processes")
 def test_a_run_measures_the_command_in_a_process_of_its_own() -> None:
     run = run_diagnose(8)
     assert 0 < run.seconds < run.process_seconds

@@ -134,6 +134,7 @@ def test_json_has_the_keys_and_says_that_thresholds_were_fitted_here(folder: Pat
     assert found["thresholds_fitted_on_this_data"] is True
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_fitted_thresholds_are_written_and_give_the_same_scores_when_used(folder: Path, tmp_path: Path) -> None:
     fitted = bench("--data", folder, "--fit", tmp_path / "thresholds.json", "--json")
     frozen = bench("--data", folder, "--threshold", tmp_path / "thresholds.json", "--json")
@@ -150,6 +151,7 @@ def test_a_group_is_scored_with_the_threshold_of_the_others() -> None:
     assert found.profiles == {"standard": pytest.approx(50.0)}
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_cross_validation_is_printed_once_two_folders_have_labels(folder: Path) -> None:
     assert json.loads(bench("--data", folder, "--json").stdout)["cross_validated"] == {}
     (folder / "data/other").mkdir()

@@ -201,6 +201,7 @@ def test_reads_what_the_files_say(shop: Path) -> None:
     assert np.isnan(table.values[0, table.columns["site", "requests", "Sum"]])
 
 
+@pytest.mark.usefixtures("processes")
 def test_gives_the_same_whatever_the_hash_seed(shop: Path) -> None:
     def run(seed: str) -> str:
         environment = {**os.environ, "PYTHONHASHSEED": seed}

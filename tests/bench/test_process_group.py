@@ -7,6 +7,8 @@ import pytest
 
 from incident_commander.bench.process_group import EndedTooSoon, NeverHappened, ProcessGroup, wait_until
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 FAMILY = """
 import signal, subprocess, sys, time
 if {deaf}: signal.signal(signal.SIGTERM, signal.SIG_IGN)

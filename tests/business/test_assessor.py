@@ -4,6 +4,8 @@ from dataclasses import replace
 from pathlib import Path
 from unittest.mock import AsyncMock
 
+import pytest
+
 from incident_commander.actions.policy import DenyAll
 from incident_commander.business.assessor import Assessor
 from incident_commander.domain.base import IncidentId
@@ -92,6 +94,7 @@ async def test_false_alarms_and_other_environments_cost_nothing(tmp_path: Path) 
         assert (await assessed(database, by, status("b", "closed", 10), environment="staging")).cost_usd == NOTHING
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_server_prices_an_incident_when_its_alert_ends(tmp_path: Path) -> None:
     (tmp_path / "costs.csv").write_text(COST_FILE)
     labels = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}

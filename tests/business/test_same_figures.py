@@ -183,6 +183,7 @@ async def test_the_same_ledger_gives_the_same_results_however_it_was_read(home: 
         assert found == await LedgerResults(database).of(period)
 
 
+@pytest.mark.usefixtures("processes")
 async def test_edited_versions_are_kept_and_the_pdf_is_the_same_each_time(served: Served) -> None:
     await write(served.database, *month())
     query, client = {"window": "2026-11"}, served.client

@@ -6,6 +6,7 @@ from unittest.mock import AsyncMock
 
 import httpx
 import numpy as np
+import pytest
 
 from incident_commander.business.assessor import Assessor
 from incident_commander.domain.base import ServiceName
@@ -52,6 +53,7 @@ async def dashboard_of(serving) -> dict[str, str]:
     return {each.key: each.value for each in (await Pages(serving.operations, None).dashboard()).key_figures}
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_real_incident(tmp_path, monkeypatch) -> None:
     alerted = datetime.now(UTC).replace(microsecond=0) - timedelta(minutes=20)
     started, times = alerted - timedelta(minutes=4), alerted.timestamp() + np.arange(-3600, 3600, 15)

@@ -119,6 +119,7 @@ def test_examples_are_checked_by_the_command_and_by_doctor(tmp_path: Path, monke
     assert results() == ["down"]
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize("command", [("worker",), ("alerts", "try", "probes.toml")])
 def test_a_file_that_is_not_valid_stops_the_start_with_its_line(tmp_path: Path, command: tuple[str, ...]) -> None:
     (tmp_path / "probes.toml").write_text(PROBES.replace("service =", "servce =", 1))

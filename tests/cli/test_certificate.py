@@ -19,6 +19,8 @@ from ..consensus.ballot_box import INCIDENT, NOW, RIGHT, ballot, poll, sent, sig
 from ..forked import run_command
 from ..store.databases import Home, incident, opened, url_of
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 @dataclass(frozen=True)
 class Installation:
@@ -37,7 +39,7 @@ class Installation:
 
 
 @pytest.fixture(scope="module")
-def installation(tmp_path_factory: pytest.TempPathFactory) -> Installation:
+def installation(processes: None, tmp_path_factory: pytest.TempPathFactory) -> Installation:
     folder = tmp_path_factory.mktemp("installation")
     keys = Keyring.load(FileKeys(folder / "keys"), folder / "keys")
     cast = sent(signed(ballot(voter, RIGHT.digest), keys) for voter in VOTERS)

@@ -9,6 +9,8 @@ from ..forked import run_command
 from ..postgres import PASSWORD, PostgresServer
 from ..running import REPOSITORY, free_port
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 def run(data_dir: Path, url: str, *command: str) -> "subprocess.CompletedProcess[str]":
     """Run a command with a database."""

@@ -11,6 +11,8 @@ import pytest
 from ..forked import run_command
 from ..telemetry.case_folder.cases import small_case
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 def diagnose(*arguments: str, **settings: str) -> "subprocess.CompletedProcess[str]":
     """Run the command with nothing in its environment. Python's own variables need a new interpreter."""

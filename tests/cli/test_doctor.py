@@ -49,6 +49,7 @@ def doctor(*urls: str, deliver: bool = False, **env: str) -> tuple[int, dict[str
     return done.exit_code, {row["name"]: row for row in report["checks"]}
 
 
+@pytest.mark.usefixtures("processes")
 def test_what_is_only_configured_is_not_ok_until_it_is_delivered_to(server: JsonServer) -> None:
     channel = server.url.replace("http", "json") + "/hunter2"
     env = {"IC_SLACK_WEBHOOK_URL": f"{server.url}/hunter2", "IC_SLACK_SIGNING_SECRET": "hunter2"}
@@ -65,6 +66,7 @@ def test_what_is_only_configured_is_not_ok_until_it_is_delivered_to(server: Json
     assert [rows[name]["result"] for name in ("notifications", "slack", "heartbeat")] == ["ok", "ok", "untested"]
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(("deliver", "status", "result"), [(False, 0, "degraded"), (True, 1, "down")])
 def test_a_channel_that_is_not_there_is_named(server, closed: str, deliver: bool, status: int, result: str) -> None:
     ended, rows = doctor(f"json://{closed}/hunter2", deliver=deliver)
@@ -89,6 +91,7 @@ def mail_server(commands: list[str]) -> Iterator[int]:
         listening.shutdown()
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(("password", "result"), [("hunter2", "ok"), ("wrong", "degraded")])
 def test_the_login_to_a_mail_server_is_tested_without_a_mail(server, password: str, result: str) -> None:
     with mail_server(commands := []) as port:

@@ -24,6 +24,7 @@ def imported_by(*arguments):
     return modules
 
 
+@pytest.mark.usefixtures("processes")
 def test_help_imports_no_command():
     assert not imported_by("--help") & {*SERVER_LIBRARIES, "numpy", "incident_commander.domain"}
 
@@ -40,6 +41,7 @@ def test_version_prints_the_release(summaries_only):
     assert (done.exit_code, done.output) == (0, f"incident-commander {RELEASE}\n")
 
 
+@pytest.mark.usefixtures("processes")
 def test_diagnose_imports_no_library_of_the_server(tmp_path):
     alert = {"name": "HighErrorRate", "service": "checkout", "fired_at": "2026-01-01T12:00:00Z"}
     (tmp_path / "alert.json").write_text(json.dumps(alert))

@@ -55,7 +55,7 @@ def leaking(past: Past) -> None:
 
 
 @pytest.fixture(scope="module")
-def incident(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ended]:
+def incident(external_programs: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ended]:
     home = sqlite_home(tmp_path_factory.mktemp("home"))
 
     async def respond(url: str) -> Ended:
@@ -74,6 +74,7 @@ def incident(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ended]:
         yield asyncio.run(respond(url))
 
 
+@pytest.mark.usefixtures("processes")
 def test_an_ended_incident_is_exported_as_its_diagnosis_saw_it(incident: Ended, tmp_path: Path) -> None:
     folder = tmp_path / incident.record.incident.id
     (folder / ".unfinished-killed" / "data").mkdir(parents=True)
@@ -93,6 +94,7 @@ def test_an_ended_incident_is_exported_as_its_diagnosis_saw_it(incident: Ended, 
     assert (again.returncode, "is not empty" in again.stderr) == (2, True)
 
 
+@pytest.mark.usefixtures("processes")
 def test_options_choose_the_moment_and_the_cause(incident: Ended, tmp_path: Path) -> None:
     at = incident.both_firing_at
     done = incident.export(tmp_path, "out", "--at", at.isoformat(), "--service", "ordrs", "--compress")
@@ -105,6 +107,7 @@ def test_options_choose_the_moment_and_the_cause(incident: Ended, tmp_path: Path
     assert json.loads((tmp_path / "out" / "ground_truth.json").read_text())["kinds"] == []
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("arguments", "settings", "told"),
     [
@@ -123,6 +126,7 @@ def test_what_cannot_be_exported_is_explained_and_leaves_no_folder(
     assert (done.returncode, told in done.stderr, (tmp_path / "out").exists()) == (2, True, False), done.stderr
 
 
+@pytest.mark.usefixtures("processes")
 def test_an_unknown_incident_is_explained(incident: Ended, tmp_path: Path) -> None:
     unknown = IncidentRecord(incident.record.incident.updated({"id": IncidentId("nope")}), ())
     done = replace(incident, record=unknown).export(tmp_path)

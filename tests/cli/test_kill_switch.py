@@ -3,9 +3,13 @@
 import getpass
 from pathlib import Path
 
+import pytest
+
 from ..actions.test_register import another_worker, told
 from ..store.databases import Home
 from .test_mistakes import run
+
+pytestmark = pytest.mark.usefixtures("processes")
 
 
 def test_it_is_thrown_and_released_with_who_and_why(tmp_path: Path) -> None:

@@ -15,6 +15,8 @@ from incident_commander.store import Database, migrate
 from ..forked import run_command
 from ..running import REPOSITORY
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 def verify(data_dir: Path, *options: str) -> "subprocess.CompletedProcess[str]":
     """Run the command on a data folder."""

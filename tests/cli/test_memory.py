@@ -7,6 +7,8 @@ import pytest
 
 from .test_mistakes import run
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 def test_an_empty_memory_is_told(tmp_path: Path) -> None:
     assert run(tmp_path, "migrate").returncode == 0

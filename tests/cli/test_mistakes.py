@@ -11,6 +11,8 @@ from incident_commander.consensus.keys import FileKeys, Keyring
 from ..forked import run_command
 from ..running import REPOSITORY
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 def run(folder: Path, *arguments: str, **settings: str) -> "subprocess.CompletedProcess[str]":
     """Run the command in an empty folder."""

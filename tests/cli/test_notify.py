@@ -5,6 +5,8 @@ import pytest
 from ..loopback.receiver import receiving
 from .test_mistakes import run
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 ROUTES = """
 people.ana = { notify = "json://HOST/ana", then = [{ after_minutes = 2, notify = "json://localhost:1/sms" }] }
 people.ben.notify = "json://HOST/ben"

@@ -5,11 +5,15 @@ import re
 import sys
 from pathlib import Path
 
+import pytest
+
 from incident_commander.access import KeptToken
 from incident_commander.access.token import digest_of
 
 from ..running import REPOSITORY, ProcessGroup, free_port
 from .test_mistakes import run
+
+pytestmark = pytest.mark.usefixtures("processes")
 
 TOKEN = re.compile(r"Operator token:  (ic_\S{43})\n")
 

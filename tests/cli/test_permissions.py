@@ -219,6 +219,7 @@ def test_every_type_of_resource_has_arns(tmp_path: Path) -> None:
     assert all(f"\n{type} = [" in PERMISSIONS_FILE.read_text() for type in types)
 
 
+@pytest.mark.usefixtures("processes")
 def test_the_command_prints_one_document_and_says_what_it_does_not_know(tmp_path: Path) -> None:
     done = run(tmp_path, "doctor", "--iam", IC_AI="aws", IC_AI_REGION="us-east-1", AWS_EC2_METADATA_DISABLED="true")
     assert done.returncode == 0
@@ -228,6 +229,7 @@ def test_the_command_prints_one_document_and_says_what_it_does_not_know(tmp_path
     assert "replace it with yours" in done.stderr
 
 
+@pytest.mark.usefixtures("processes")
 def test_the_command_says_when_no_aws_feature_is_configured(tmp_path: Path) -> None:
     done = run(tmp_path, "doctor", "--iam", AWS_EC2_METADATA_DISABLED="true")
     assert (done.returncode, done.stdout) == (0, "")

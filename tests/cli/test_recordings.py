@@ -22,6 +22,7 @@ def run(folder: Path, *arguments: str) -> "subprocess.CompletedProcess[str]":
     return run_command(arguments, {"PATH": os.environ["PATH"], "HOME": str(folder)}, folder)
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
@@ -42,6 +43,7 @@ def test_what_cannot_be_recorded_is_refused_in_words(tmp_path: Path, arguments: 
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.usefixtures("processes")
 def test_an_unknown_scenario_is_not_recorded_anew(tmp_path: Path) -> None:
     done = run(tmp_path, "record-scenarios", "--only", "nope")
     assert (done.returncode, done.stdout) == (2, "")

@@ -16,6 +16,7 @@ def replay(*arguments: str) -> tuple[int, str, str]:
     return result.exit_code, result.stdout, result.stderr
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_a_supposition_is_told_beside_the_decision_as_it_was() -> None:
     status, out, _ = replay(str(RECORDING), "--fault", "prediction=lie", "--without", "detection", "--json")
     assert status == 0

@@ -16,6 +16,8 @@ from ..consensus.ballot_box import NOW
 from ..store.databases import incident
 from .test_mistakes import run
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 ADVISED = Authorisation(decision="deny", rule="trust", reason="only advised", trust="advise")
 
 

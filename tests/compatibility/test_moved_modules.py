@@ -31,6 +31,7 @@ def test_the_modules_that_moved_into_the_paging_package_can_be_imported_in_both_
             assert getattr(__import__(package, fromlist=[name]), name) is import_module(path)
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("statement", "warning"),
     [

@@ -56,6 +56,7 @@ def test_a_replay_says_that_the_recorded_vote_used_advice(record):
     assert [each.heard for each in found.as_it_was.rounds[0].ballots] == [""] * 5
 
 
+@pytest.mark.usefixtures("processes")
 async def test_repeating_a_stored_vote_says_that_it_used_advice(record, tmp_path):
     async with scripted_incident(tmp_path) as world:
         async with world.database.write() as unit:

@@ -82,6 +82,7 @@ def test_the_gravest_of_several_offences_counts() -> None:
     assert put([late, forged]) == put([forged, late]) == [("detection", "forged", "release")]
 
 
+@pytest.mark.usefixtures("long_computation")
 @settings(max_examples=200, deadline=None)
 @given(
     st.lists(

@@ -201,6 +201,7 @@ def boxes(draw: st.DrawFn) -> tuple[list[Submission], Voter]:
     return draw(st.permutations([*honest, *made])), faulty
 
 
+@pytest.mark.usefixtures("long_computation")
 @settings(max_examples=150, deadline=None)
 @given(boxes())
 def test_with_one_arbitrary_voter_no_two_subsets_certify_different_plans(

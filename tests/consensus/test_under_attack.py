@@ -1,6 +1,6 @@
 """With at most f arbitrary voters nothing acts but what a quorum decided, and every incident ends: over many histories.
 
-`scripts/test --full` goes through 10,000 of them.
+`scripts/test fuzz` goes through 10,000 of them.
 """
 
 from copy import deepcopy
@@ -193,19 +193,22 @@ def go_through(machine: type[UnderAttack], histories: int, steps: int = 25) -> N
     )
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_with_f_arbitrary_voters_only_decided_plans_run_and_every_incident_ends() -> None:
     go_through(WithinF, 60)
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_with_any_number_of_arbitrary_voters_no_undecided_and_no_second_plan_runs() -> None:
     go_through(BeyondF, 40)
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_it_holds_on_the_store_and_through_restarts_of_it() -> None:
     go_through(OnTheStore, 12)
 
 
-@pytest.mark.full
+@pytest.mark.usefixtures("fuzz_run")
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize(("machine", "histories"), [(WithinF, HISTORIES), (BeyondF, 2_000), (OnTheStore, 300)])
 def test_it_holds_over_many_histories(machine: type[UnderAttack], histories: int) -> None:

@@ -53,14 +53,14 @@ def deploy(file: Path, *options: str, **variables: str):
 
 
 @pytest.fixture(scope="module")
-def stages(tmp_path_factory):
+def stages(external_programs, tmp_path_factory):
     with account(tmp_path_factory.mktemp("account"), ZURICH) as file, pytest.MonkeyPatch.context() as patch:
         patch.setattr(cloudformation, "POLL_SECONDS", 0.1)
         yield file
 
 
 @pytest.fixture(scope="module")
-def plan(stages) -> str:
+def plan(external_programs: None, stages) -> str:
     """The only synthesis, with cdk-nag. CDK's own validation would repeat cfn-lint's."""
     before = client("cloudformation").describe_stacks()["Stacks"]
     done = deploy(stages, "--plan", "--output", str(stages.parent), CDK_VALIDATION="false")

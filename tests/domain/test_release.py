@@ -58,6 +58,7 @@ def test_a_checkout_shows_its_commit(project: Path, kind: str) -> None:
     assert (str(release), release.commit) == ("1.2.3 (commit 1a2b3c4d)", COMMIT)
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize("kind", WITHOUT_COMMIT)
 def test_only_the_version_is_shown_if_the_project_has_no_commit(project: Path, kind: str) -> None:
     write(project, WITHOUT_COMMIT[kind])

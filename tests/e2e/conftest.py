@@ -109,6 +109,11 @@ class Server:
         return self.get("/ops").status_code == 200 and self.get("/health").status_code == 200
 
 
+@pytest.fixture(scope="session", autouse=True)
+def served_pages(web_pages: None) -> None:
+    """Puts the tests of this folder into the browser suite."""
+
+
 @pytest.fixture(scope="package")
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     """One server for these tests."""

@@ -73,6 +73,7 @@ async def test_every_request_impersonates(api: Api) -> None:
     assert api.sent("Accept-Encoding") == {("identity",)}
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_plugin_runs_once_with_its_variables_and_the_cluster(api: Api) -> None:
     (api.folder / "ca.crt").write_text("authority")
     script = 'echo "$KUBERNETES_EXEC_INFO" >> asked; echo "{\\"status\\": {\\"token\\": \\"$WHO\\"}}"'
@@ -85,6 +86,7 @@ async def test_a_plugin_runs_once_with_its_variables_and_the_cluster(api: Api) -
     assert json.loads((api.folder / "asked").read_text())["spec"] == {"interactive": False, "cluster": cluster}
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("script", "fields", "says"),
     [

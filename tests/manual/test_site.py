@@ -17,6 +17,8 @@ from incident_commander.ui.hosting.cache import BuildFailed
 
 from ..running import REPOSITORY
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 @pytest.fixture
 def top(tmp_path):

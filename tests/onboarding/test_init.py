@@ -27,6 +27,7 @@ def run(tmp_path, monkeypatch):
     return lambda *words, typed="": CliRunner().invoke(command_line([words[0]]), words, input=typed)
 
 
+@pytest.mark.usefixtures("processes")
 def test_options_save_connections_that_survive_a_restore(run, tmp_path, monkeypatch, prometheus, receiver):
     (tmp_path / "token").write_text("s3cret\n")
     options = ("--prometheus-url", prometheus.url, "--prometheus-token", "@token", "--service", ODD)

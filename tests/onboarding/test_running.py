@@ -24,6 +24,7 @@ from ..store.databases import opened, sqlite_home
 ALERT = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
 
 
+@pytest.mark.usefixtures("processes")
 async def test_what_another_worker_saves_investigates_and_notifies_an_open_incident(tmp_path, prometheus, receiver):
     async with commander(sqlite_home(tmp_path)) as leader:
         (incident,) = await post(leader, ALERT)
@@ -91,6 +92,7 @@ async def test_the_environment_takes_precedence(tmp_path, prometheus, receiver):
     assert (prometheus.credentials(), receiver.posted("/")) == (set(), [])
 
 
+@pytest.mark.usefixtures("processes")
 async def test_each_step_reports_what_is_there(tmp_path, receiver):
     home, policy = sqlite_home(tmp_path), tmp_path / "policy.toml"
     policy.write_text(ask_first_policy().replace('"pause",', ""))
@@ -126,6 +128,7 @@ async def test_each_step_reports_what_is_there(tmp_path, receiver):
         assert view.actions.configured[0].value == str(policy)
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_saved_prometheus_that_cannot_be_used_is_a_health_problem_and_stops_nothing(tmp_path, prometheus):
     async with commander(sqlite_home(tmp_path), prometheus_queries=tmp_path / "missing.toml") as serving:
         await Changes(serving.database, Settings()).connect_prometheus("Ada", prometheus.url, test=False)

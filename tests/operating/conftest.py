@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from ..forked import ForkedGroup
+from ..postgres import POSTGRESQL
 from ..response.serving import commander, ended, handed_over, post
 from ..running import ProcessGroup
 from ..store.databases import sqlite_home
@@ -31,7 +32,7 @@ def forked_workers(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture(scope="session")
-def history(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
+def history(processes: None, tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     """The settings of an installation with two ended incidents and an open one, whose events are interleaved."""
     home = sqlite_home(tmp_path_factory.mktemp("history"))
     alerts = [{"alertname": name, "service": name} for name in ("billing", "search", "mail")]
@@ -48,7 +49,7 @@ def history(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     return {"IC_DATA_DIR": str(home.key.parent), "IC_DATABASE_URL": home.url}
 
 
-@pytest.fixture(params=["sqlite", "postgresql"])
+@pytest.fixture(params=["sqlite", POSTGRESQL])
 def restored(
     request: pytest.FixtureRequest, command: Command, history: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> str:

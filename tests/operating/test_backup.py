@@ -6,6 +6,8 @@ import re
 from pathlib import Path
 from zipfile import ZipFile
 
+import pytest
+
 from incident_commander.domain.release import RELEASE
 from incident_commander.store import shown_url
 from incident_commander.store.dialect import migration_engine
@@ -23,6 +25,7 @@ def rows(path: str) -> list[bytes]:
         return sorted(backup.read("database.ndjson").splitlines())
 
 
+@pytest.mark.usefixtures("processes")
 def test_a_restored_installation_has_every_row_goes_on_and_keeps_its_files_private(
     command: Command, restored: str
 ) -> None:

@@ -71,6 +71,7 @@ async def problem(serving, name):
     return "".join(found)
 
 
+@pytest.mark.usefixtures("processes")
 async def test_paging_works_with_a_damaged_workflow_file_and_investigations_follow_the_remedy(tmp_path, pages, caplog):
     (received, settings), file = pages, tmp_path / "workflows.db"
     file.write_bytes(b"not a database" * 1000)
@@ -111,6 +112,7 @@ def damage_table(file, table):
             connection.execute("COMMIT")
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("name", "owner", "method"), [("workflow engine", DBOS, "launch"), ("voters", FileKeys, "load")]
 )
@@ -128,6 +130,7 @@ async def test_paging_works_while_a_part_hangs_at_its_start(tmp_path, pages, mon
         await until(lambda: serving.lifecycle.engine.launched and not serving.leadership.problems)
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_telemetry_source_and_a_receiver_that_never_answer_stop_neither_paging_nor_the_leader(tmp_path, pages):
     received, settings = pages
     with socket.create_server(("127.0.0.1", 0)) as silent:
@@ -142,6 +145,7 @@ async def test_a_telemetry_source_and_a_receiver_that_never_answer_stop_neither_
             silent.close()
 
 
+@pytest.mark.usefixtures("processes")
 async def test_finished_workflows_are_deleted_without_retention_and_their_work_is_not_repeated(tmp_path, monkeypatch):
     monkeypatch.setattr("incident_commander.response.workflows.engine.HISTORY", timedelta(0))
     monkeypatch.setattr("incident_commander.operating.retention.EVERY_SECONDS", 0.2)

@@ -9,6 +9,8 @@ from incident_commander.store.dialect import migration_engine
 
 from .commands import Command
 
+pytestmark = pytest.mark.usefixtures("external_programs")
+
 IN_SHORT = ("kill-worker", "disk-full", "upgrade")
 """`upgrade` also kills the only server; test_workers.py locks the database."""
 

@@ -14,6 +14,7 @@ from .commands import Command
 SECRET = "a secret of more than thirty-two characters"
 
 
+@pytest.mark.usefixtures("processes")
 def test_existing_key_files_can_be_replaced_by_the_setting(command: Command, history: dict[str, str]) -> None:
     secret = command("secret-key", **history)[1]
     bare = {"IC_DATABASE_URL": history["IC_DATABASE_URL"], "IC_SECRET_KEY": secret}

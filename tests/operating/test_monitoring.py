@@ -19,7 +19,7 @@ ALARMS = REPOSITORY / "incident_commander" / "operating" / "alarms.yml"
 NAMES = re.findall(r"alert: (\w+)", ALARMS.read_text())
 
 
-@pytest.mark.usefixtures("forked_workers")
+@pytest.mark.usefixtures("processes", "forked_workers")
 def test_an_incident_is_in_the_logs_metrics_and_traces_of_a_worker(tmp_path: Path) -> None:
     exported: list[bytes] = []
     with receiver(exported) as port, contextlib.ExitStack() as stack:
@@ -50,6 +50,7 @@ def test_every_alarm_has_a_runbook() -> None:
     assert re.findall(r"runbook.md#(\w+)", ALARMS.read_text()) == [name.lower() for name in NAMES]
 
 
+@pytest.mark.usefixtures("external_programs")
 def test_no_alarm_fires_for_a_healthy_worker_and_all_for_a_broken_one(tmp_path: Path) -> None:
     counters = ("alerts_refused", "leader_terms", "job_failures", "stage_failures")
     healthy_and_broken = {

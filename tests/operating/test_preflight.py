@@ -35,6 +35,7 @@ def test_every_empty_setting_is_unset(command: Command) -> None:
     assert command("settings", **empty) == command("settings")
 
 
+@pytest.mark.usefixtures("processes")
 def test_unknown_names_and_unread_lines_are_reported_without_their_values(command: Command) -> None:
     Path(".env").write_text("IC_PROMETHEUS_TOKN=hunter2\n\nIC_LOKI_TOKEN: hunter2\n")
     status, output = command("doctor", IC_DATABSE_URL="hunter2", IC_WORKER_SLOT="3")
@@ -45,6 +46,7 @@ def test_unknown_names_and_unread_lines_are_reported_without_their_values(comman
     assert "hunter2" not in output
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     "setting",
     [
@@ -77,6 +79,7 @@ def test_earlier_files_become_private_and_a_shared_folder_keeps_its_mode(tmp_pat
     assert (database.stat().st_mode & 0o777, tmp_path.stat().st_mode & 0o777) == (0o600, mode)
 
 
+@pytest.mark.usefixtures("processes")
 def test_a_variable_of_reflex_in_the_env_file_is_reported_unless_it_is_exported(command: Command) -> None:
     Path(".env").write_text("REFLEX_REDIS_URL=redis://:hunter2@127.0.0.1\n")
     output = command("doctor")[1]
@@ -84,6 +87,7 @@ def test_a_variable_of_reflex_in_the_env_file_is_reported_unless_it_is_exported(
     assert "is ignored" not in command("doctor", REFLEX_REDIS_URL="redis://127.0.0.1")[1]
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("settings", "state"),
     [

@@ -61,6 +61,7 @@ def test_archiving_does_not_hide_an_earlier_change(command: Command, restored: s
     assert not Path("archive").exists()
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize("restored", ["sqlite"], indirect=True)
 def test_the_leader_archives_by_the_setting(restored: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("incident_commander.operating.retention.cutoff", lambda days: datetime.now(UTC))

@@ -10,7 +10,7 @@ from incident_commander.bench.chaos.servers import receiver
 
 from ..running import wait_until
 
-pytestmark = [pytest.mark.full, pytest.mark.usefixtures("forked_workers")]
+pytestmark = [pytest.mark.full, pytest.mark.usefixtures("external_programs", "forked_workers")]
 PATH = "/api/on-call/routes"
 
 

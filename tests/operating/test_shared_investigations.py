@@ -18,7 +18,7 @@ from incident_commander.response.spreading.follower import PART
 
 from ..running import wait_until
 
-pytestmark = [pytest.mark.full, pytest.mark.usefixtures("forked_workers")]
+pytestmark = [pytest.mark.full, pytest.mark.usefixtures("external_programs", "forked_workers")]
 PATIENCE = 120
 
 

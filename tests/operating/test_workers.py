@@ -13,6 +13,8 @@ from incident_commander.domain.base import IncidentId
 from ..response.serving import commander, ended, first, handed_over, post
 from ..store.databases import Home, sqlite_home
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 async def test_changes_reach_the_listeners_of_the_other_worker_which_leads_after_a_stop(tmp_path: Path) -> None:
     home, labels = sqlite_home(tmp_path), {"alertname": "DiskFull", "service": "billing"}

@@ -5,7 +5,6 @@ alone, without the code under test.
 """
 
 import asyncio
-import os
 from collections import defaultdict
 from contextlib import AsyncExitStack
 from dataclasses import dataclass, field
@@ -14,9 +13,16 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import pytest
-from hypothesis import HealthCheck, settings
+from hypothesis import settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
+from hypothesis.stateful import (
+    RuleBasedStateMachine,
+    initialize,
+    invariant,
+    precondition,
+    rule,
+    run_state_machine_as_test,
+)
 
 from .team import Team, receiver_of, team
 
@@ -384,11 +390,17 @@ class Paging(RuleBasedStateMachine):
                 assert number + 1 in steps, f"the page to {step.person} failed, and the next person was not paged"
 
 
-TestPaging = pytest.mark.timeout(3600)(Paging.TestCase)  # the full run takes over ten minutes on a busy machine
-TestPaging.settings = settings(
-    max_examples=400 if os.environ.get("FULL_RUN") else 25,
-    stateful_step_count=25,
-    derandomize=True,
-    deadline=None,
-    suppress_health_check=[HealthCheck.too_slow],
-)
+def check_histories(count):
+    limits = settings(max_examples=count, stateful_step_count=25)
+    run_state_machine_as_test(Paging, settings=limits)
+
+
+@pytest.mark.usefixtures("long_computation")
+def test_the_invariants_hold():
+    check_histories(25)
+
+
+@pytest.mark.usefixtures("fuzz_run")
+@pytest.mark.timeout(3600)
+def test_the_invariants_hold_over_many_histories():
+    check_histories(400)

@@ -4,10 +4,14 @@ import os
 import queue
 import threading
 
+import pytest
+
 from .. import http_client
 from ..forked import ForkedGroup
 from ..http_server import QuietHandler, http_server
 from ..running import REPOSITORY, free_port
+
+pytestmark = pytest.mark.usefixtures("processes")
 
 PEOPLE = ("ana", "ben", "cy")
 

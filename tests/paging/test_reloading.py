@@ -85,6 +85,7 @@ notify = "shop"
 """
 
 
+@pytest.mark.usefixtures("processes")
 def test_the_text_behind_the_digests_is_the_same_in_every_worker(tmp_path):
     """Workers compare digests of `repr`, so it must not contain an object's address or depend on the hash seed."""
     file = tmp_path / "notify.toml"

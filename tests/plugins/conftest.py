@@ -18,7 +18,7 @@ WEBHOOK = {"queue": "mailer", "state": "late", "waiting": 900}
 
 
 @pytest.fixture(scope="session")
-def example_target(tmp_path_factory) -> Path:
+def example_target(processes: None, tmp_path_factory) -> Path:
     target = tmp_path_factory.mktemp("example")
     offline = ["--no-deps", "--no-index", "--no-build-isolation"]
     subprocess.run([sys.executable, "-m", "pip", "install", *offline, "--target", target, EXAMPLE], check=True)

@@ -29,6 +29,7 @@ from .conftest import EXAMPLE, WEBHOOK
 SECRET = "a-long-secret-of-the-sender-0123456789"
 
 
+@pytest.mark.usefixtures("processes")
 async def test_its_alert_is_diagnosed_from_its_telemetry_by_its_rule(example, spool, settings, tmp_path):
     given = settings(plugin_options={"spool": {"folder": str(spool)}}, alert_secrets={"spool": SECRET})
     chosen = {"plugin_options": given.plugin_options, "alert_secrets": given.alert_secrets}

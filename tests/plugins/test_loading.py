@@ -73,6 +73,7 @@ def test_options_for_a_plugin_that_is_not_installed_are_reported(settings):
     assert (row.state, row.detail) == ("degraded", "The settings name plugins that are not installed: acme.")
 
 
+@pytest.mark.usefixtures("processes")
 def test_doctor_lists_the_plugins_and_fails_for_a_broken_one(install, monkeypatch, tmp_path):
     install("alert_sources", SOURCE)
     install("evidence_rules", "raise SystemExit(3)", package="broken")
@@ -95,6 +96,7 @@ def test_it_refuses_to_start_without_the_list_of_built_in_entry_points(settings,
         build(settings())
 
 
+@pytest.mark.usefixtures("processes")
 def test_built_in_entry_points_need_no_metadata_and_import_no_cloud_client(tmp_path):
     program = """
 import importlib.metadata, sys

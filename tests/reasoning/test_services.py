@@ -103,6 +103,7 @@ def test_titan_is_the_model_used_for_embeddings() -> None:
     assert named("Titan embeddings").model == TITAN
 
 
+@pytest.mark.usefixtures("processes")
 def test_the_server_imports_no_client_of_a_model_until_one_is_configured() -> None:
     program = (
         "import sys\nimport incident_commander.composition.building\n"
@@ -111,6 +112,7 @@ def test_the_server_imports_no_client_of_a_model_until_one_is_configured() -> No
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
 
 
+@pytest.mark.usefixtures("processes")
 def test_reading_the_services_imports_no_client_of_aws() -> None:
     program = (
         "import sys\nfrom incident_commander.reasoning.services import configured\nconfigured({})\n"

@@ -21,6 +21,8 @@ from incident_commander.replay.vote_again import NotReplayable
 from incident_commander.replay.what_if import WhatIf
 from tests.ui.recorded import kept
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 NAME = "memory_leak-3.json"
 
 
@@ -38,6 +40,7 @@ async def counterfactuals() -> AsyncIterator[Counterfactuals]:
     counterfactuals.close()
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_question_is_answered_beside_the_vote_as_it_was(counterfactuals: Counterfactuals) -> None:
     question = Question(suppose=WhatIf(absent=("detection",), faults={"prediction": "lie"}))
     replay = await counterfactuals.ask(kept(NAME), question)
@@ -89,6 +92,7 @@ async def test_more_viewers_than_can_be_answered_are_told_to_come_again() -> Non
         await anext(busy.search(kept(NAME)))
 
 
+@pytest.mark.usefixtures("processes")
 async def test_an_answer_that_does_not_come_in_time_is_said_not_to_and_its_place_is_free_again() -> None:
     hurried = Counterfactuals(most_asking=1, patience_seconds=0.0)
     try:

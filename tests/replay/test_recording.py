@@ -105,17 +105,17 @@ def test_its_words_are_those_of_its_scenario(recording: Recording) -> None:
     assert recording.versions.keys() == {"incident-commander", "python", "numpy"}
 
 
-def test_a_file_gives_back_what_was_written(recording: Recording, tmp_path: Path) -> None:
+def test_a_file_gives_back_what_was_written(stored_recording: Recording, tmp_path: Path) -> None:
     file = tmp_path / "one.json"
     file.write_text("an older one")
-    write_recording(recording, file)
-    assert load_recording(file) == recording
+    write_recording(stored_recording, file)
+    assert load_recording(file) == stored_recording
     assert list(tmp_path.iterdir()) == [file]
 
 
-def edited(recording: Recording, **changes: object) -> bytes:
+def edited(stored_recording: Recording, **changes: object) -> bytes:
     """The file with some fields changed, as by hand."""
-    return json.dumps({**recording.model_dump(mode="json"), **changes}).encode()
+    return json.dumps({**stored_recording.model_dump(mode="json"), **changes}).encode()
 
 
 def test_a_file_of_a_newer_version_says_that_this_program_is_too_old() -> None:
@@ -128,14 +128,16 @@ def test_a_file_of_a_newer_version_says_that_this_program_is_too_old() -> None:
     "changes",
     [{"title": "Another"}, {"recorded_at": "2026-01-01T00:00:00Z"}, {"events": []}, {"digest": "0" * 64}],
 )
-def test_an_edited_file_is_not_played(recording: Recording, changes: JsonObject) -> None:
+def test_an_edited_file_is_not_played(stored_recording: Recording, changes: JsonObject) -> None:
     with pytest.raises(UnreadableRecording, match="was changed since it was recorded: its digest does not match"):
-        read_recording(edited(recording, **changes), "a.json")
+        read_recording(edited(stored_recording, **changes), "a.json")
 
 
-def test_a_damaged_field_is_named(recording: Recording) -> None:
+def test_a_damaged_field_is_named(stored_recording: Recording) -> None:
     with pytest.raises(UnreadableRecording, match=r"damaged at 'run\.seed'"):
-        read_recording(edited(recording, run={**recording.run.model_dump(mode="json"), "seed": -1}), "a.json")
+        read_recording(
+            edited(stored_recording, run={**stored_recording.run.model_dump(mode="json"), "seed": -1}), "a.json"
+        )
 
 
 @pytest.mark.parametrize(

@@ -21,6 +21,8 @@ from ..forked import run_command
 from ..loopback.account import stand_in_recordings
 from ..running import REPOSITORY
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 RECORDINGS = [f"{each.scenario}-{each.seed}" for each in chosen_recordings()]
 SAMPLED_RECORDING = "api_overload-3"
 SAMPLED_CASE = ("database_cascade", 2001)
@@ -33,6 +35,7 @@ def stale(*commands: str) -> str:
     return "This stored result does not match the current code. To refresh it, run:\n" + "\n".join(commands)
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     "run", [each if each == SAMPLED_RECORDING else pytest.param(each, marks=pytest.mark.full) for each in RECORDINGS]
 )
@@ -49,6 +52,7 @@ def test_a_recording_is_what_the_agents_do(run: str, tmp_path: Path) -> None:
     assert f"{run}.json: the same" in done.stdout
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     "scenario",
     [pytest.param(None, id="sample"), *(pytest.param(each.name, marks=pytest.mark.full) for each in load_scenarios())],
@@ -78,7 +82,7 @@ def test_the_calibration_was_measured_on_the_probabilities_that_the_diagnosis_st
         assert stated == pytest.approx(probabilities, abs=ROUNDING), f"{name}\n{stale(stored.command)}"
 
 
-@pytest.mark.full
+@pytest.mark.usefixtures("accuracy_run")
 @pytest.mark.timeout(1800)
 def test_the_calibration_on_simulations_is_as_stored() -> None:
     stored = load_report()
@@ -89,7 +93,7 @@ def test_the_calibration_on_simulations_is_as_stored() -> None:
     )
 
 
-@pytest.mark.full
+@pytest.mark.usefixtures("accuracy_run")
 @pytest.mark.timeout(1800)
 @pytest.mark.skipif(not DATA.is_dir(), reason="needs the public data sets in ../shared/data")
 def test_the_calibration_on_public_data_is_as_stored() -> None:

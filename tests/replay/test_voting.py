@@ -12,6 +12,8 @@ from incident_commander.domain.fault import VoterFault
 from incident_commander.replay.rebuilding import observe_run, rebuild
 from incident_commander.replay.voting import VoteReplay
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 
 @pytest.fixture(scope="module")
 def votes() -> VoteReplay:

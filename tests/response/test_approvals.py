@@ -27,6 +27,8 @@ from ..store.databases import Home, sqlite_home
 from .scripted import CATALOGUE, ORDERS, plan, scripted_incident
 from .serving import commander, ended, first
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 SCENARIO, SEED = "storage_failure", 1
 """A volume fills: growing it cannot be taken back, so that a person is asked, and it has an argument to change."""
 

@@ -7,6 +7,8 @@ from ..reasoning.scripted import answer, inventing, looping, misreading
 from .serving import handed_over, post
 from .test_model_investigations import ALERT, PLANTED, Mill, investigated, serving_with
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 def obeying(sent):
     return answer("cause", PLANTED, component="orders", kind="resource_leak", verdict="confirmed", action="restart")

@@ -14,6 +14,8 @@ from ..forked import ForkedGroup
 from ..postgres import PostgresServer
 from ..running import EndedTooSoon
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 SCENARIO, SEED = "database_cascade", 2
 """A run in which an action is certified, executed and verified."""
 

@@ -22,7 +22,10 @@ from ..http_server import QuietHandler, http_server
 from ..store.databases import sqlite_home
 from .serving import begun, commander, ended, first, handed_over, post
 
-pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
+pytestmark = [
+    pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning"),
+    pytest.mark.usefixtures("processes"),
+]
 
 ENDLESS = 10**6
 """A length with which the first pause outlasts the test."""

@@ -107,6 +107,7 @@ async def test_the_request_and_the_ledger_say_why_and_an_answer_to_an_older_requ
             assert deliver.call_args.args[1].despite == DISPUTE.key
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize("how", ["approval", "order"])
 async def test_after_a_late_disagreement_the_action_runs_only_on_a_persons_word(tmp_path, monkeypatch, how):
     watched = Watched(monkeypatch, OVERLOADED)

@@ -1,5 +1,7 @@
 """What the live environment and the practice company supply behind the same interface."""
 
+import pytest
+
 from incident_commander.domain.ports import NoHindsight
 from incident_commander.domain.traits import LIVE, PRACTICE, traits_of
 from incident_commander.practice.scoring import RunHindsight
@@ -7,6 +9,8 @@ from incident_commander.sandbox.ports import PracticeExecutor
 
 from ..store.databases import Home
 from .serving import commander
+
+pytestmark = pytest.mark.usefixtures("processes")
 
 
 async def test_each_environment_supplies_its_own_ports_and_the_traits_of_its_key(home: Home) -> None:

@@ -19,6 +19,8 @@ from incident_commander.telemetry.sources import Sources
 from ..store.databases import Home, sqlite_home
 from .serving import commander, ended, handed_over, post
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 LABELS = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "critical"}
 OPENED = datetime(2026, 5, 4, 12, tzinfo=UTC)
 

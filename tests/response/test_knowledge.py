@@ -24,6 +24,7 @@ LABELS = {
 }
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_resolved_incident_is_an_article_with_cause_action_and_proof(home: Home) -> None:
     async with commander(home) as serving:
         practice = await serving.operations.start_scenario("memory_leak", 3)
@@ -46,6 +47,7 @@ async def test_a_resolved_incident_is_an_article_with_cause_action_and_proof(hom
     )
 
 
+@pytest.mark.usefixtures("processes")
 async def test_text_from_outside_is_masked_and_no_markup(home: Home) -> None:
     async with commander(home) as serving:
         (incident,) = await post(serving, LABELS)
@@ -95,6 +97,7 @@ def test_a_file_that_is_none_of_ours_is_left_alone(tmp_path: Path) -> None:
     assert (tmp_path / "README.md").read_text() == "ours"
 
 
+@pytest.mark.usefixtures("processes")
 def test_the_command_exports_and_says_how_many(tmp_path: Path) -> None:
     assert run(tmp_path, "migrate").returncode == 0
     done = run(tmp_path, "knowledge", "export")
@@ -104,6 +107,7 @@ def test_the_command_exports_and_says_how_many(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.usefixtures("processes")
 def test_without_a_database_or_a_folder_the_command_says_so(tmp_path: Path) -> None:
     assert "there is no database in" in run(tmp_path, "knowledge", "export").stderr
     assert run(tmp_path, "migrate").returncode == 0

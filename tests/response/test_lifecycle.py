@@ -20,6 +20,8 @@ from incident_commander.sandbox.ports import PracticeExecutor
 from ..store.databases import Home
 from .serving import begun, commander, ended, handed_over, post
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 async def test_an_incident_whose_response_could_not_be_started_gets_it_without_a_restart(
     home: Home, monkeypatch: pytest.MonkeyPatch

@@ -140,6 +140,7 @@ async def post_warnings(serving: Commander, held: list[IncidentId]) -> list[Inci
     return [each for each in warnings if each not in held]
 
 
+@pytest.mark.usefixtures("processes")
 async def test_critical_incidents_and_requests_of_people_pass_the_waiting_warnings(
     home: Home, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -154,6 +155,7 @@ async def test_critical_incidents_and_requests_of_people_pass_the_waiting_warnin
         await until(lambda: requested in held)
 
 
+@pytest.mark.usefixtures("processes")
 def test_a_restart_loses_no_running_waiting_or_closed_incident(tmp_path: Path) -> None:
     async def begin() -> tuple[list[IncidentId], IncidentId]:
         with pytest.MonkeyPatch.context() as patch:

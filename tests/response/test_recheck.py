@@ -33,6 +33,8 @@ from ..analysis.cluster.shop import Shop as ClusterShop
 from ..store.databases import Home, sqlite_home
 from .serving import commander, ended, first, handed_over, post
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 LABELS = {"alertname": "HighErrorRatio", "service": "search", "severity": "critical"}
 POLICY = 'name = "ours"\n[[rules]]\nid = "scale"\nactions = ["scale_out"]\ndecision = "{}"\n'
 

@@ -139,6 +139,7 @@ async def test_a_second_run_is_met_with_what_the_first_taught_and_shows_where_th
     assert practice.calibration[0].right == 1.0
 
 
+@pytest.mark.usefixtures("processes")
 async def test_with_memory_off_nothing_is_remembered(home: Home) -> None:
     async with commander(home, memory="off") as serving:
         run = await serving.operations.start_scenario("database_cascade", 2)

@@ -15,7 +15,7 @@ from ..postgres import PostgresServer, postgres_server
 
 
 @pytest.fixture
-def server() -> Iterator[PostgresServer]:
+def server(external_programs: None) -> Iterator[PostgresServer]:
     """A server of this test's own, since it is stopped."""
     with postgres_server() as server:
         yield server

@@ -85,6 +85,7 @@ async def judgements(world):
     return [vote.judgement for vote in panel.votes(case, record.plans)]
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_models_suspicions_are_shown_but_change_neither_probabilities_nor_ballots(tmp_path_factory):
     async with scripted_incident(tmp_path_factory.mktemp("alone")) as world:
         alone = await diagnosed(world)

@@ -32,6 +32,8 @@ from ..store.databases import sqlite_home
 from .compromised_voter import GARBAGE, PROOF
 from .serving import begun, commander, ended
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 BAD: Voter = "detection"
 PATIENT, BRIEF = timedelta(seconds=90), timedelta(seconds=1)
 ABSENT = ("false",)

@@ -14,6 +14,8 @@ import pytest
 from incident_commander.domain.traits import traits_of
 from incident_commander.response.workers import Workers
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 @pytest.fixture(autouse=True)
 def as_in_production(monkeypatch):

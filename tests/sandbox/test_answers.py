@@ -15,6 +15,8 @@ from incident_commander.sandbox.hindsight import Hindsight
 from incident_commander.sandbox.scenarios import is_calm, load_scenarios
 from tests.sandbox.worlds import build_world
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 NAMES = [scenario.name for scenario in load_scenarios()]
 
 
@@ -46,7 +48,7 @@ def test_the_answer_on_some_deeds_is_that_part_of_the_whole_answer() -> None:
     assert set(asked_in_vain.acceptable) == set(whole.acceptable)
 
 
-@pytest.mark.full
+@pytest.mark.usefixtures("fuzz_run")
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("name", NAMES)
 def test_it_is_so_over_many_seeds(name: str) -> None:

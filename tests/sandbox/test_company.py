@@ -21,6 +21,8 @@ from incident_commander.sandbox.world import World
 
 from .worlds import Office, office
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 ROLLBACK = Action(name="rollback", target=ServiceName("accounts"))
 """What mends database_cascade with seed 3."""
 

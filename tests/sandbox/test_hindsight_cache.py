@@ -2,10 +2,13 @@
 
 from unittest.mock import Mock
 
+import pytest
+
 from incident_commander.sandbox import hindsight_cache, hindsight_of
 from incident_commander.sandbox.assumptions import load_assumptions
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_a_case_is_computed_once_unless_its_file_is_damaged_or_cannot_be_written(tmp_path, monkeypatch):
     figures = load_assumptions()
     compute = Mock(return_value=hindsight_of("ddos_attack", 1, figures))

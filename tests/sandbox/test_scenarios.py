@@ -51,6 +51,7 @@ def check_start(episode: Episode, course: Course, seed: int) -> None:
     assert innocent, f"seed {seed} has no innocent change near its onset"
 
 
+@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize("name", NAMES)
 def test_a_seed_alerts_after_a_quiet_start_beside_an_innocent_change(name: str) -> None:
     for seed in range(3):

@@ -64,11 +64,13 @@ def test_the_chart_fits_its_values_the_settings_and_the_image():
     assert f"USER {user}:" in IMAGE
 
 
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.full
 def test_the_dockerfile():
     assert run("hadolint", PACKAGING / "Dockerfile") == ""
 
 
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.full
 def test_the_compose_file(tmp_path):
     copy = shutil.copy(PACKAGING / "compose.yaml", tmp_path)
@@ -76,6 +78,7 @@ def test_the_compose_file(tmp_path):
     assert set(run("docker-compose", "-f", copy, "config", "--services").split()) == {"app", "worker", "postgres"}
 
 
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.full
 def test_the_systemd_unit(tmp_path):
     unit = tmp_path / "incident-commander.service"

@@ -31,7 +31,7 @@ def test_every_recipe_that_exposes_the_server_closes_alert_intake():
 
 
 @pytest.fixture(params=["reflex.run", "compose up"])
-def secret(request, tmp_path, monkeypatch):
+def secret(processes, request, tmp_path, monkeypatch):
     """Writes .env as a recipe says; the secret for alerts that is in it."""
     monkeypatch.chdir(tmp_path)
     recipe = block_with(request.param)

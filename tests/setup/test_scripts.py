@@ -63,6 +63,7 @@ def test_the_test_requirements_pin_the_same_versions_as_the_plain_ones() -> None
     assert plain < test
 
 
+@pytest.mark.usefixtures("processes")
 def test_setup_without_a_python_says_what_to_install(tmp_path: Path, bin_folder: Path) -> None:
     checkout = tmp_path / "a check out"
     (checkout / "scripts").mkdir(parents=True)
@@ -75,6 +76,7 @@ def test_setup_without_a_python_says_what_to_install(tmp_path: Path, bin_folder:
     assert not (checkout / ".venv").exists()
 
 
+@pytest.mark.usefixtures("processes")
 def test_setup_never_removes_a_folder_that_is_no_virtual_environment(tmp_path: Path, bin_folder: Path) -> None:
     checkout = tmp_path / "a check out"
     (checkout / "scripts").mkdir(parents=True)
@@ -87,6 +89,7 @@ def test_setup_never_removes_a_folder_that_is_no_virtual_environment(tmp_path: P
     assert (checkout / ".venv" / "precious").exists()
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize("uv_status", [0, 1], ids=["uv works", "uv fails"])
 def test_setup_gives_pips_settings_to_uv_and_falls_back_to_pip(tmp_path, bin_folder, uv_status):
     script, tools = tmp_path / "scripts/setup", tmp_path / ".venv/bin"
@@ -118,6 +121,7 @@ def system_packages(tmp_path: Path, bin_folder: Path, *, user: int) -> subproces
     return run("bash", script, tmp_path / "policy-rc.d", env={"PATH": str(bin_folder)}, cwd=tmp_path)
 
 
+@pytest.mark.usefixtures("processes")
 def test_without_root_the_apt_line_is_printed_and_nothing_is_installed(tmp_path: Path, bin_folder: Path) -> None:
     program(bin_folder / "apt-get", f'echo "$@" >> "{tmp_path}/apt"')
     done = system_packages(tmp_path, bin_folder, user=1000)
@@ -126,6 +130,7 @@ def test_without_root_the_apt_line_is_printed_and_nothing_is_installed(tmp_path:
     assert not (tmp_path / "apt").exists()
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize("outcome", [0, 100], ids=["apt works", "apt fails"])
 @pytest.mark.parametrize("policy", [None, "#!/bin/sh\nexit 0\n"], ids=["no policy before", "a policy before"])
 def test_services_are_denied_while_apt_installs_and_the_policy_is_as_before_after(
@@ -148,6 +153,7 @@ def test_services_are_denied_while_apt_installs_and_the_policy_is_as_before_afte
     assert ("could not install" in done.stderr) == (outcome != 0)
 
 
+@pytest.mark.usefixtures("processes")
 def test_nothing_is_installed_when_nothing_is_missing(tmp_path: Path, bin_folder: Path) -> None:
     for name in (
         "chromium-headless-shell",

@@ -43,6 +43,7 @@ def write_fifteen_events(home: Home, name: str, all_started: Barrier) -> None:
     asyncio.run(write())
 
 
+@pytest.mark.usefixtures("processes")
 async def test_several_processes_write_one_ledger_without_a_hole(home: Home) -> None:
     async with opened(home):
         pass
@@ -198,6 +199,7 @@ def test_migrations_go_up_down_and_up_again_in_a_path_with_spaces(tmp_path: Path
     assert _tables(path) == up
 
 
+@pytest.mark.usefixtures("processes")
 def test_the_alembic_command_migrates_what_the_settings_name_and_finds_no_difference(tmp_path: Path) -> None:
     environment = {**os.environ, "IC_DATA_DIR": str(tmp_path), "IC_DATABASE_URL": ""}
     alembic = Path(sys.executable).with_name("alembic")
@@ -207,6 +209,7 @@ def test_the_alembic_command_migrates_what_the_settings_name_and_finds_no_differ
     assert "incidents" in _tables(tmp_path / "incident-commander.db")
 
 
+@pytest.mark.usefixtures("processes")
 def test_a_copy_of_the_package_without_its_checkout_migrates(tmp_path: Path) -> None:
     shutil.copytree(ROOT / "incident_commander", tmp_path / "site" / "incident_commander")
     code = "import sys; from incident_commander.store import migrate; migrate(sys.argv[1])"

@@ -19,6 +19,7 @@ from incident_commander.store.chain import GENESIS, chained, event_hash, sealed_
 from incident_commander.store.ledger_key import LedgerKey
 from incident_commander.store.tables import EventRow
 
+from ..postgres import LONG_POSTGRESQL
 from .databases import NOON, Home, connected, incident, new_event, opened, sqlite_home, tamper
 
 COLUMNS = tuple(name for name in EventRow.model_fields if name != "sequence")
@@ -154,7 +155,8 @@ changes = st.one_of(
 )
 
 
-@pytest.mark.parametrize("new_home", ["sqlite", pytest.param("postgresql", marks=pytest.mark.full)], indirect=True)
+@pytest.mark.usefixtures("long_computation")
+@pytest.mark.parametrize("new_home", ["sqlite", LONG_POSTGRESQL], indirect=True)
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(payloads=ledgers, change=changes)
 def test_any_single_change_is_found_with_its_sequence_number(

@@ -69,6 +69,7 @@ async def finds_everything(database):
     assert {search: await found(database, search) for search in expected} == expected
 
 
+@pytest.mark.usefixtures("long_computation")
 async def test_alerts_and_notes_are_found_also_in_earlier_data_and_after_a_restore(database, home, tmp_path):
     await finds_everything(database)
     assert await found(database, "rabbitmq", within=("pods",)) == ""

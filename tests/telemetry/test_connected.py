@@ -43,6 +43,7 @@ def server() -> Iterator[JsonServer]:
         yield listening
 
 
+@pytest.mark.usefixtures("processes")
 def test_doctor_has_a_row_for_each(server: JsonServer, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     for name, value in {
         "IC_DATA_DIR": str(tmp_path),

@@ -15,6 +15,8 @@ from tests.views.reports.test_pdf import text_of
 
 from . import recorded
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 def export(*arguments):
     return CliRunner().invoke(command_line(["demo"]), ["demo", "export", *map(str, arguments)])
@@ -36,6 +38,7 @@ def test_every_recording_gives_two_minutes_and_slides_with_its_costs_and_their_b
     assert as_pdf("slides", deck.document(slides)).startswith(b"%PDF")
 
 
+@pytest.mark.usefixtures("external_programs")
 def test_markup_in_a_recording_stays_text():
     words = '#panic("x") *bold* $y$'
     deck = Deck(recorded.recording().model_copy(update={"title": words}), {})
@@ -62,6 +65,7 @@ def test_a_wrong_argument_is_named(arguments, said):
     assert said in result.output
 
 
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.full
 @pytest.mark.skipif(not shutil.which("ffmpeg"), reason="needs ffmpeg: apt-get install ffmpeg")
 def test_a_case_without_a_recording_is_run_and_its_video_lasts_two_minutes(tmp_path):

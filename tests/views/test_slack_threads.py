@@ -108,6 +108,7 @@ async def test_a_link_connects_a_thread_and_only_approvers_may_ask(tmp_path, the
     ]
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_models_answer_updates_one_reply_as_plain_text_and_holds_up_no_escalation(tmp_path, theirs):
     hostile, release = "<!channel> see <https://evil.example|this> & *run* it", threading.Event()
     with model_server(lambda sent: release.wait(60) and statements((hostile, ALERT))) as model:

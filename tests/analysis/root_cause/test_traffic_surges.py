@@ -87,6 +87,7 @@ def test_the_shorter_the_rise_the_sooner_it_passes(one: float, other: float) -> 
     assert suddenness(shorter) > suddenness(longer) or math.isclose(shorter, longer)
 
 
+@pytest.mark.usefixtures("long_computation")
 @given(st.floats(1e-3, 1e6))
 def test_how_much_a_crowd_is_does_not_depend_on_the_unit(scale: float) -> None:
     scaled = [replace(each, values=each.values * scale) for each in crowd(3.0)]

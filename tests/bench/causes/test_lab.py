@@ -22,7 +22,7 @@ def _lab_that_prints_its_arguments() -> None:
     (lab.FOLDER / "__main__.py").write_text(program)
 
 
-@pytest.mark.usefixtures("_lab_that_prints_its_arguments")
+@pytest.mark.usefixtures("processes", "_lab_that_prints_its_arguments")
 def test_the_lab_is_scored_beside_the_other_sets_unless_others_are_chosen(
     data: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -34,7 +34,7 @@ def test_the_lab_is_scored_beside_the_other_sets_unless_others_are_chosen(
     assert json.loads(bench_causes("--set", "lab/chat").stdout) == ["score", "--brief", "--", "chat"]
 
 
-@pytest.mark.usefixtures("_lab_that_prints_its_arguments")
+@pytest.mark.usefixtures("processes", "_lab_that_prints_its_arguments")
 def test_a_failure_of_the_lab_fails_the_command() -> None:
     result = bench_causes("--set", "lab/x")
     assert result.exit_code == 1

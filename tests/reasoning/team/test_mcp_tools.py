@@ -163,6 +163,7 @@ async def test_the_settings_give_an_endpoint_the_teams_runbook_and_tools(
     assert "new-pricing" in done.suggestions[0].citations[0].line
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_stdio_server_gets_only_its_own_secret_and_leaves_no_process(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -181,6 +182,7 @@ async def test_a_stdio_server_gets_only_its_own_secret_and_leaves_no_process(
     assert_stopped(tmp_path)
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("script", "seconds", "problem"),
     [
@@ -199,6 +201,7 @@ async def test_a_program_that_does_not_serve_is_reported_and_stopped(
     assert TOKEN not in caplog.text
 
 
+@pytest.mark.usefixtures("processes")
 async def test_cancelling_an_investigation_stops_a_server_that_is_starting(tmp_path: Path) -> None:
     starting = asyncio.create_task(connected(tmp_path, shell("exec cat > received"), "any").__aenter__())
     while not (tmp_path / "received").exists():  # noqa: ASYNC110 - another process writes it
@@ -239,6 +242,7 @@ async def test_a_practice_incident_starts_no_server(tmp_path: Path, monkeypatch:
         assert (known.tools, known.problems) == ((), ())
 
 
+@pytest.mark.usefixtures("processes")
 def test_doctor_says_what_a_model_can_call_and_what_is_wrong(tmp_path: Path, served: Served) -> None:
     def row(entry: str, *tools: str) -> str:
         (found,) = knowledge_rows(settings_with(tmp_path, entry, *tools))

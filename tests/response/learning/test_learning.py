@@ -195,6 +195,7 @@ async def test_the_api_confirms_corrects_withdraws_and_resets(tmp_path: Path) ->
             assert_refused(await post("inc-1/withdraw"), 409, "incident_id")
 
 
+@pytest.mark.usefixtures("processes")
 def test_the_command_lists_what_a_correction_changed(tmp_path: Path) -> None:
     assert run(tmp_path, "migrate").returncode == 0
 

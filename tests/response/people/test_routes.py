@@ -17,7 +17,7 @@ LABELS = {"alertname": "HighErrorRatio", "service": "checkout", "severity": "hig
 
 
 @pytest.fixture
-async def serving(tmp_path):
+async def serving(processes, tmp_path):
     async with commander(sqlite_home(tmp_path), operator_token=SecretStr(TOKEN)) as found:
         yield found
 
@@ -94,6 +94,7 @@ async def test_a_hint_counts_until_it_is_withdrawn(serving):
     assert (await handed_over(serving, key, 3)).diagnosis.hypotheses == alone.hypotheses
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_stored_vote_is_repeated_without_each_agent_and_each_signal(serving):
     """Without telemetry the agents vote only while a fault is injected into one of them."""
     await send(serving, "faults/prediction", method="PUT", fault="silent", reason="a drill")

@@ -99,6 +99,7 @@ def test_what_cannot_be_undone_says_so_and_asks_once_more() -> None:
     assert written.count("This cannot be undone") == 2
 
 
+@pytest.mark.usefixtures("long_computation")
 @given(st.text(min_size=1, max_size=6000))
 def test_hostile_text_stays_text_and_within_slacks_limits(text: str) -> None:
     message = question(asked(f"<!channel> <@U1> {text}").model_copy(update={"rationale": text, "text": text}), PAGE)

@@ -171,6 +171,7 @@ def test_a_broken_object_is_skipped_and_its_list_is_not_complete(tmp_path):
     assert "2 objects skipped, the first at Deployment 'web': its field 'spec.containers' is not valid" in gaps(seen)[0]
 
 
+@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize("write", [as_json, as_yaml])
 def test_a_truncated_file_is_reported_and_does_not_prove_that_objects_are_absent(tmp_path, write):
     text = write(as_list(broken_shop().items))

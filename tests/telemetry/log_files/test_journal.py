@@ -98,6 +98,7 @@ async def test_the_check_names_a_unit_without_entries() -> None:
     assert "the journal of wbe.service cannot be read: it has no entries" in state.detail
 
 
+@pytest.mark.usefixtures("external_programs")
 async def test_a_unit_is_one_argument_and_journalctl_gets_no_secrets(
     tmp_path: Path, install: Install, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -107,6 +108,7 @@ async def test_a_unit_is_one_argument_and_journalctl_gets_no_secrets(
     assert (tmp_path / "given").read_text().splitlines()[-3:] == ["--unit=--a b; $c", "--lines=1", "token="]
 
 
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.parametrize(
     ("script", "reason"),
     [
@@ -127,6 +129,7 @@ async def test_a_failure_of_journalctl_is_reported(install: Install, script: str
     assert "systemd-journal" in caught.value.gap.remedy
 
 
+@pytest.mark.usefixtures("external_programs")
 async def test_journalctl_is_stopped_at_the_time_limit(install: Install, monkeypatch: pytest.MonkeyPatch) -> None:
     install("exec /bin/sleep 600")
     monkeypatch.setattr(source_module, "READ_SECONDS", 0.2)

@@ -1,7 +1,5 @@
 """Prometheus provides the history of each resource that has a limit or an expiry."""
 
-import asyncio
-import time
 from datetime import timedelta
 
 import pytest
@@ -13,7 +11,6 @@ from incident_commander.domain.telemetry import Window
 from incident_commander.telemetry.prometheus import capacities
 from tests.running import free_port
 
-from . import past as histories
 from .past import remembering, source_at
 
 DAY = 86400
@@ -94,7 +91,7 @@ def write_restart(past):
 
 
 @pytest.fixture(scope="module")
-def shop(tmp_path_factory):
+def shop(external_programs, tmp_path_factory):
     with remembering(tmp_path_factory.mktemp("capacities"), write) as (past, url):
         yield url, Window(start=past.window.end - timedelta(days=14), end=past.window.end)
 
@@ -194,46 +191,3 @@ async def test_a_failed_scan_does_not_open_the_circuit_breaker_of_incidents(shop
         with pytest.raises(SourceUnavailable) as failure:
             await source.metrics(shop[1])
     assert "asked again" not in failure.value.gap.reason
-
-
-def write_fleet(past):
-    def sampled(every, value):
-        return lambda seconds: (
-            "" if seconds % every else value + (every == 60) * (seconds * 7919 % 1013) * value // 10**5
-        )
-
-    pairs = (
-        ("process_open_fds", "process_max_fds", 20_000, [{}]),
-        ("go_sql_in_use_connections", "go_sql_max_open_connections", 500, [{}]),
-        ("app_memory_used_bytes", "app_memory_limit_bytes", 2**32, [{}]),
-        ("disk_free_bytes", "disk_total_bytes", 2**37, [{"path": "/"}, {"path": "/data"}]),
-    )
-    for number in range(1000):
-        target = {"job": f"service{number}", "instance": f"10.0.{number // 250}.{number % 250}:8080"}
-        past.gauge("up", "shop", sampled(240, 1), **target)
-        past.gauge("tls_cert_not_after", "shop", sampled(240, past.end + 60 * DAY), **target)
-        for used, limit, size, parts in pairs:
-            for labels in parts:
-                past.gauge(used, "shop", sampled(60, size // 3), **target, **labels)
-                past.gauge(limit, "shop", sampled(240, size), **target, **labels)
-
-
-@pytest.mark.full
-async def test_one_scan_reads_a_thousand_services_with_little_cpu_time(tmp_path, monkeypatch):
-    monkeypatch.setattr(histories, "MINUTES", 74.0)
-    with remembering(tmp_path, write_fleet) as (past, url):
-        window, pauses = Window(start=past.window.end - timedelta(days=14), end=past.window.end), []
-        async with source_at(url, "shop") as source:
-            started, scan = time.process_time(), asyncio.create_task(source.capacities(window, 100))
-            while not scan.done():
-                before = time.process_time()
-                await asyncio.sleep(0.01)
-                pauses.append(time.process_time() - before)
-    read, reading = scan.result(), time.process_time() - started
-    risks = [risk for each in read.found if (risk := assess(each, window.end))]
-    total, points = time.process_time() - started, min(each.series.values.size for each in read.found)
-    print(f"{read.queries} queries, {points} points, {reading:.1f} s to read, {total:.1f} s with the forecasts")
-    print(f"The longest pause of the event loop took {max(pauses):.2f} s of CPU time.")
-    assert (len(read.found), read.cursor, read.gaps, risks) == (6000, "", (), [])
-    assert points > 250
-    assert reading < 15

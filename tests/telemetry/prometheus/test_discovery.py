@@ -76,7 +76,7 @@ def counting(per_second: float, since: float):
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Past, str]]:
+def server(external_programs: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Past, str]]:
     with remembering(tmp_path_factory.mktemp("discovery"), write) as found:
         yield found
 

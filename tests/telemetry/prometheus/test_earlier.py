@@ -12,7 +12,7 @@ from incident_commander.telemetry.prometheus import PrometheusAt, PrometheusSour
 from ...loopback.monitoring import prometheus
 from .past import Past
 
-pytestmark = pytest.mark.loopback
+pytestmark = [pytest.mark.loopback, pytest.mark.usefixtures("external_programs")]
 
 
 async def test_alerts_and_metrics_of_hours_ago_are_found(tmp_path: Path) -> None:

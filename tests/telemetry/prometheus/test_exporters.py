@@ -11,7 +11,7 @@ EXPORTERS = all_exporters()
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Past, str]]:
+def server(external_programs: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Past, str]]:
     def write(past: Past) -> None:
         for exporter in EXPORTERS:
             exporter.write(past)

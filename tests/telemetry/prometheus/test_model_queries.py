@@ -30,7 +30,7 @@ def write(past: Past, world: str = "shop") -> None:
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Past, str]]:
+def server(external_programs: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Past, str]]:
     with remembering(tmp_path_factory.mktemp("queries"), write) as found:
         yield found
 

@@ -16,6 +16,8 @@ from tests.running import wait_until
 from ... import http_client
 from ...http_server import QuietHandler, http_server
 
+pytestmark = pytest.mark.usefixtures("external_programs")
+
 RATES = {"200": 9, "500": 1}
 """Requests a second by status; each takes 100 ms."""
 PROTOBUF = "application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited"

@@ -65,6 +65,7 @@ def test_a_clock_within_what_a_network_blurs_is_taken_for_ours_and_another_is_to
     assert Pace.of(Moment(value=15, at=0, ahead=-240.3)).ahead == -240
 
 
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.parametrize(("every", "told"), [(1, 1), (10, 10), (15, 15), (30, 30), (60, 60)])
 def test_the_interval_is_told_right_in_whatever_second_it_is_asked_for(tmp_path: Path, every: int, told: float) -> None:
     begin = int(datetime.now(UTC).timestamp()) // 60 * 60 - 900

@@ -68,7 +68,7 @@ def write(past: Past) -> None:
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Past, str]]:
+def server(external_programs: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Past, str]]:
     rules = [Rule(name, expression, "1h", {}, {}) for name, expression in RULES]
     with remembering(tmp_path_factory.mktemp("signals"), write, rules) as running:
         yield running

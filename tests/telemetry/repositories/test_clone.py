@@ -8,9 +8,11 @@ from incident_commander.telemetry.repositories.clone import Clones
 from incident_commander.telemetry.repositories.host import RepositoryError
 from tests.telemetry.repositories.code_host import FIRST, Repository
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 
 @pytest.fixture
-def shop(tmp_path: Path) -> Repository:
+def shop(processes: None, tmp_path: Path) -> Repository:
     return Repository(tmp_path / "shop")
 
 

@@ -20,7 +20,7 @@ CHECKOUT = ServiceName("checkout")
 
 
 @pytest.fixture
-def shop(tmp_path: Path) -> Repository:
+def shop(processes: None, tmp_path: Path) -> Repository:
     repository = Repository(tmp_path / "shop")
     repository.commit(FIRST, "v1.0.0")
     repository.commit({"app/db.py": "def pool():\n    size = 5\n    return size\n", "README.md": "A shop.\n"}, "v1.1.0")
@@ -62,6 +62,7 @@ def repository(request: pytest.FixtureRequest, shop: Repository) -> str:
     return str(shop.path) if request.param == "local" else str(request.param)
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_deploy_has_the_diff_since_the_revision_before_it(host: CodeHost, repository: str) -> None:
     (_, new), gaps = await added(diffs(host, repository), deploy("v1.0.0"), deploy("1.1.0", 30, detail="source=ci"))
     assert [gap.reason for gap in gaps] == ["no full diff of checkout v1.0.0: the previous revision is unknown"]
@@ -71,11 +72,13 @@ async def test_a_deploy_has_the_diff_since_the_revision_before_it(host: CodeHost
     assert effects_of(new)[0].what == "lowers size from 50 to 5"
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_rollback_has_the_diff_that_undoes_the_release(host: CodeHost, repository: str) -> None:
     (_, back), _ = await added(diffs(host, repository), deploy("v1.1.0"), deploy("v1.0.0", 30))
     assert effects_of(back)[0].what == "raises size from 5 to 50"
 
 
+@pytest.mark.usefixtures("processes")
 async def test_between_branches_the_commits_of_the_old_one_are_undone(
     host: CodeHost, shop: Repository, repository: str
 ) -> None:
@@ -86,6 +89,7 @@ async def test_between_branches_the_commits_of_the_old_one_are_undone(
     assert "-RETRIES = 1\n+RETRIES = 9\n" in new.detail
 
 
+@pytest.mark.usefixtures("processes")
 async def test_only_the_folders_of_the_service_count(host: CodeHost, shop: Repository) -> None:
     entry = '{"checkout": {"repository": "acme/shop", "paths": ["cart"]}}'
     (_, new), _ = await added(diffs(host, entry), deploy("v1.0.0"), deploy("v1.1.0", 30))
@@ -95,6 +99,7 @@ async def test_only_the_folders_of_the_service_count(host: CodeHost, shop: Repos
     assert new.files == ("cart/cart.py",)
 
 
+@pytest.mark.usefixtures("processes")
 async def test_the_revision_before_the_window_comes_from_the_stored_deploys(host: CodeHost) -> None:
     async def earlier(service: ServiceName, before: datetime) -> Sequence[Change]:
         assert service == CHECKOUT
@@ -107,6 +112,7 @@ async def test_the_revision_before_the_window_comes_from_the_stored_deploys(host
     assert gaps == ()
 
 
+@pytest.mark.usefixtures("processes")
 async def test_reports_of_one_rollout_have_the_same_diff_and_a_restart_has_none(host: CodeHost) -> None:
     (_, started, ended, restarted), gaps = await added(
         diffs(host, "acme/shop"),
@@ -126,6 +132,7 @@ async def test_a_diff_that_was_sent_is_not_replaced(host: CodeHost) -> None:
     assert (found, gaps, host.asked) == ((sent,), (), [])
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_comparison_is_read_once(host: CodeHost) -> None:
     source = diffs(host, "acme/shop")
     await source.add([deploy("v1.0.0"), deploy("v1.1.0", 30)])
@@ -134,6 +141,7 @@ async def test_a_comparison_is_read_once(host: CodeHost) -> None:
     assert asked == len(host.asked) == 3
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("changes", "reason", "remedy"),
     [
@@ -186,6 +194,7 @@ async def test_a_host_that_fails_is_a_gap(host: CodeHost, repository: str, reply
     assert source.seen().state == "degraded"
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_request_is_repeated_after_the_time_that_the_host_asks_for(host: CodeHost) -> None:
     host.answer = lambda path: Reply(429, {}, {"Retry-After": "0"}) if len(host.asked) == 1 else None
     (new,), gaps = await added(diffs(host, "acme/shop"), deploy("v1.1.0", detail="previous_version=v1.0.0"))
@@ -193,6 +202,7 @@ async def test_a_request_is_repeated_after_the_time_that_the_host_asks_for(host:
     assert gaps == ()
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_renamed_repository_is_followed_on_the_same_server(host: CodeHost) -> None:
     def moved(path: str) -> Reply | None:
         return Reply(301, {}, {"Location": path.replace("/old/", "/acme/")}) if "/old/" in path else None
@@ -235,6 +245,7 @@ async def test_the_check_names_an_unknown_repository(host: CodeHost, repository:
     assert "shows no repository acme/none; correct its name in IC_REPOSITORIES" in state.detail
 
 
+@pytest.mark.usefixtures("processes")
 async def test_the_check_reads_each_repository(host: CodeHost, shop: Repository) -> None:
     entry = f'{{"checkout": "github:acme/shop", "cart": "gitlab:acme/group/shop", "stock": "{shop.path}"}}'
     source = diffs(host, entry)

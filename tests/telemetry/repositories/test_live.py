@@ -23,6 +23,7 @@ from tests.store.databases import NOON, opened
 from tests.telemetry.repositories.code_host import FIRST, TOKEN, Repository, code_host
 
 
+@pytest.mark.usefixtures("processes")
 async def test_reported_deploys_get_their_diffs_in_the_live_environment(tmp_path: Path) -> None:
     shop = Repository(tmp_path / "shop")
     old = shop.commit(FIRST)
@@ -65,6 +66,7 @@ def test_the_file_that_the_documentation_shows_is_valid(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.usefixtures("processes")
 def test_doctor_shows_the_repositories(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     Repository(tmp_path / "shop").commit(FIRST)
     monkeypatch.setenv("IC_DATA_DIR", str(tmp_path / "data"))

@@ -58,6 +58,7 @@ async def test_one_that_is_down_is_a_gap_next_to_the_traces_of_the_other(
     assert {gap.signal for gap in seen.gaps if "Jaeger" in gap.reason} == {"traces", "topology"}
 
 
+@pytest.mark.usefixtures("processes")
 def test_doctor_shows_both_and_no_secret(servers: tuple[JsonServer, JsonServer]) -> None:
     result = CliRunner().invoke(command_line(["doctor"]), ["doctor", "--json"])
     rows = {row["name"]: row for row in json.loads(result.stdout)["checks"]}

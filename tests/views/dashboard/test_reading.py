@@ -131,6 +131,7 @@ async def test_durations_are_shown_only_when_they_are_final(team):
     assert (await after(*ledgers.incident("drill-2", 20, 1), shown=final))[:2] == final[:2]
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("form", "problem", "held"),
     [
@@ -173,6 +174,7 @@ async def test_reset_clears_faults_and_practice_and_releases_only_what_was_confi
         assert (await unit.incidents.get(IncidentId(real)), await unit.ledger.of_incident(real)) == untouched
 
 
+@pytest.mark.usefixtures("processes")
 async def test_actions_may_run_only_with_a_target_and_a_policy_that_allows_one(team):
     operations = team.commander.operations
     live = await operations.environments.environment(None)

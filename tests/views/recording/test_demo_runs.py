@@ -29,9 +29,9 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.fixture
-def program(folder: Path, real_run: RealRun) -> tuple[str, ...]:
+def program(folder: Path, stored_recording: Recording) -> tuple[str, ...]:
     """A program that hands over a recording, or fails to."""
-    write_recording(real_run.recording, folder / "given.json")
+    write_recording(stored_recording, folder / "given.json")
     return (sys.executable, "-m", "tests.views.recording.other_program", str(folder / "given.json"), str(folder))
 
 
@@ -89,6 +89,7 @@ def test_what_cannot_be_run_is_refused_before_it_starts(
         DemoRuns().run(scenario, seed, assumed)
 
 
+@pytest.mark.usefixtures("processes")
 @pytest.mark.parametrize(
     ("seed", "said"),
     [
@@ -106,12 +107,14 @@ async def test_a_run_that_fails_says_why_and_leaves_nothing(
     assert list((folder / "runs").iterdir()) == []
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_run_that_takes_too_long_is_ended(program: tuple[str, ...], folder: Path) -> None:
     with pytest.raises(RunFailed, match=r"stopped after 0\.2 s"):
         await watch(DemoRuns(program=program, patience_seconds=0.2), HANGS)
     assert list((folder / "runs").iterdir()) == []
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_viewer_who_goes_takes_the_whole_process_group_along(program: tuple[str, ...], folder: Path) -> None:
     viewer = asyncio.create_task(watch(DemoRuns(program=program), HANGS))
     await until((folder / "pids").exists, "the run to be under way")
@@ -125,6 +128,7 @@ async def test_a_viewer_who_goes_takes_the_whole_process_group_along(program: tu
     assert list((folder / "runs").iterdir()) == []
 
 
+@pytest.mark.usefixtures("processes")
 async def test_two_viewers_have_a_run_each_and_the_third_comes_next(program: tuple[str, ...], folder: Path) -> None:
     runs = DemoRuns(program=program, most_waiting=2)
     seen: list[Seen] = [[], [], []]
@@ -144,6 +148,7 @@ async def test_two_viewers_have_a_run_each_and_the_third_comes_next(program: tup
     assert all(isinstance(ones[-1], Recording) for ones in seen)
 
 
+@pytest.mark.usefixtures("processes")
 async def test_a_viewer_who_goes_gives_up_a_place_in_the_line(program: tuple[str, ...], folder: Path) -> None:
     runs = DemoRuns(program=program, at_once=1)
     first, second = asyncio.create_task(watch(runs, HANGS)), asyncio.create_task(watch(runs, WAITS))
@@ -159,6 +164,7 @@ async def test_a_viewer_who_goes_gives_up_a_place_in_the_line(program: tuple[str
     assert isinstance(seen[-1], Recording)
 
 
+@pytest.mark.usefixtures("processes")
 async def test_the_same_run_is_remembered_and_says_when_it_was(program: tuple[str, ...], folder: Path) -> None:
     runs = DemoRuns(program=program)
     *_, once = await watch(runs, WELL)

@@ -8,13 +8,12 @@ import pytest
 from incident_commander.replay.recording import MAX_RECORDING_BYTES, Recording, UnreadableRecording, write_recording
 from incident_commander.views.recording.folder import RecordingsFolder
 
-from ...real_run import SCENARIO, SEED, RealRun
+from ...real_run import SCENARIO, SEED
 
 
 @pytest.fixture
-def recording(real_run: RealRun) -> Recording:
-    """A real one."""
-    return real_run.recording
+def recording(stored_recording: Recording) -> Recording:
+    return stored_recording
 
 
 @pytest.fixture

@@ -10,6 +10,8 @@ from hypothesis import strategies as st
 
 from incident_commander.views.reports.pdf import TooLong, markdown_as_pdf
 
+pytestmark = pytest.mark.usefixtures("processes")
+
 A4_WIDTH, MARGIN = 595.3, 59.5
 DOCUMENT = """# Checkout was slow
 
@@ -39,6 +41,7 @@ def test_the_same_text_gives_the_same_bytes_without_a_date() -> None:
     assert b"CreationDate" not in pdf
 
 
+@pytest.mark.usefixtures("external_programs")
 def test_every_element_is_in_the_text() -> None:
     text = " ".join(text_of(markdown_as_pdf(DOCUMENT), "-layout").split())
     assert text == (
@@ -52,12 +55,14 @@ def test_only_links_to_the_web_and_to_mail_can_be_clicked() -> None:
     assert re.findall(rb"/URI \((.*?)\)", pdf) == [b"https://example.com/a"]
 
 
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.parametrize("words", ['#panic("x")', "$x^2$ @label <b>bold</b>", '"); #read("theme.typ") // -- ~'])
 def test_markup_of_typst_and_html_stays_text(words: str) -> None:
     text = text_of(markdown_as_pdf(f"# T {words}\n\nP {words}\n\n| a |\n|-|\n| {words} |\n\n    {words}"))
     assert text.count(words) == 5
 
 
+@pytest.mark.usefixtures("external_programs")
 def test_long_words_stay_inside_the_margins() -> None:
     word = "W" * 300
     pdf = markdown_as_pdf(f"# a\n\n## {word}\n\n- `{word}`\n\n| a | b |\n|-|-|\n| {word} | {word} |\n\n    {word}")

@@ -64,6 +64,7 @@ def pages(record: IncidentRecord, snapshot: Snapshot) -> list[str]:
     return [" ".join(page.split()) for page in text_of(pdf).split("\f")[:-1]]
 
 
+@pytest.mark.usefixtures("external_programs")
 def test_an_outage_of_200_alerts_without_telemetry_fits_on_two_pages() -> None:
     record = outage(alerts=200, rounds=40, notes=60)
     first, second = pages(record, Snapshot())
@@ -78,6 +79,7 @@ def test_an_outage_of_200_alerts_without_telemetry_fits_on_two_pages() -> None:
     assert (len(figure.lanes), figure.lanes[-1].name, figure.chart.curves) == (MOST_LANES, "Other alerts (158)", ())
 
 
+@pytest.mark.usefixtures("external_programs")
 def test_a_practice_incident_with_the_longest_of_everything_fits_on_two_pages_with_its_plot() -> None:
     data = IncidentData.of_recording("breach", Recording.model_validate_json(BREACH.read_bytes()))
     ledger = Ledger()

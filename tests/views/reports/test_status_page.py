@@ -204,6 +204,7 @@ async def test_every_version_can_be_read_again_and_a_withdrawn_one_is_not_public
     assert (tab.source, tab.number, tab.revision) == ("# Two", 2, 3)
 
 
+@pytest.mark.usefixtures("processes")
 async def test_the_commands_write_what_the_server_serves(team, tmp_path, monkeypatch):
     async def report(*arguments):
         return await asyncio.to_thread(CliRunner().invoke, command_line(["report"]), ["report", *map(str, arguments)])

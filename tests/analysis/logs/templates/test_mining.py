@@ -147,6 +147,7 @@ def test_a_line_of_a_megabyte_has_a_template_that_matches_it(piece: str) -> None
     assert len(template.text) < 5000
 
 
+@pytest.mark.usefixtures("processes")
 def test_groups_do_not_depend_on_the_hash_seed() -> None:
     program = (
         "from incident_commander.analysis.logs.templates import mine_templates\n"
