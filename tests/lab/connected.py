@@ -1,11 +1,12 @@
 """Connects the product's own telemetry sources to a recording, on a clock that the caller moves."""
 
+import asyncio
 import contextlib
 import json
 import os
 import tempfile
 import time
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -24,6 +25,7 @@ from .host import PROMETHEUS
 from .prometheus.api import RecordedPrometheus
 from .prometheus.vectors import Unsupported
 from .recording import Recording
+from .reuse import reused_results
 
 
 @dataclass(frozen=True)
@@ -88,13 +90,19 @@ async def staged(system: System, recording: Recording, at: float) -> AsyncIterat
         scene = Scene(recording, RecordedPrometheus(recording), _settings(system, folder), folder)
         scene.move_to(at)
         await sources_of(scene.settings, NoTelemetry()).close()  # imports the modules whose clocks are replaced
-        with simulated_time(lambda: scene.seconds), _in_utc(), _answered_by(scene.prometheus):
+        with (
+            simulated_time(lambda: scene.seconds),
+            _in_utc(),
+            _answered_by(scene.prometheus),
+            _without_threads(),
+            reused_results(),
+        ):
             yield scene
         if scene.prometheus.failures:
             raise scene.prometheus.failures[0]
 
 
-class _OnlyGiven(Settings):
+class OnlyGiven(Settings):
     """Settings that ignore the environment and `.env`."""
 
     @classmethod
@@ -109,7 +117,7 @@ def _settings(system: System, folder: Path) -> Settings:
         for service, patterns in system.logs.items()
     )
     topology.write_text("\n".join(tables))
-    return _OnlyGiven(
+    return OnlyGiven(
         prometheus_url=f"http://{PROMETHEUS}",
         topology_file=topology,
         data_dir=folder / "data",
@@ -129,6 +137,26 @@ def _answered_by(prometheus: RecordedPrometheus) -> Iterator[None]:
         return prometheus.respond(request)
 
     with patch.object(httpx.AsyncHTTPTransport, "handle_async_request", send):
+        yield
+
+
+@contextlib.contextmanager
+def _without_threads() -> Iterator[None]:
+    """Call functions directly instead of in a thread. A replay has nobody else to serve, and switching is costly."""
+
+    def run_now(executor: object, function: Callable[..., object], *arguments: object) -> asyncio.Future:
+        if executor is not None:  # the database has its own threads, in which it may wait for a lock
+            return run_in_thread(executor, function, *arguments)
+        future = loop.create_future()
+        try:
+            future.set_result(function(*arguments))
+        except Exception as error:  # noqa: BLE001 - the caller gets it from the future
+            future.set_exception(error)
+        return future
+
+    loop = asyncio.get_running_loop()
+    run_in_thread = loop.run_in_executor
+    with patch.object(loop, "run_in_executor", run_now):
         yield
 
 

@@ -14,34 +14,43 @@ from incident_commander.domain.telemetry import AlertSignal, Gap, LogRecord, Met
 
 from .description import System
 from .names import components_of
-from .replay import Answer, Replayed
+from .recording import Recording
+from .replay import Look, Replayed, replay
+from .reuse import reused_results
 
 REMOVED_COMPONENTS = 3
 PREFIX = "eu1-"
+
+
+async def replay_and_vary(system: System, recording: Recording) -> tuple[Replayed, list[str]]:
+    """Replay a recording, and return the result with the changes that mislead its diagnosis."""
+    with reused_results():
+        replayed = await replay(system, recording, keep_cases=True)
+        return replayed, violations(system, replayed)
 
 
 def violations(system: System, replayed: Replayed) -> list[str]:
     """Check the last answers of each fault. The replay must have run with `keep_cases`."""
     chance, found = random.Random(zlib.crc32(replayed.recording.name.encode())), []
     for fault in replayed.recording.faults:
-        during = [each for each in replayed.answers if fault["on"] <= each.at <= fault["off"]]
+        during = [each for each in replayed.looks if fault["on"] <= each.at <= fault["off"]]
         begun = (each["name"] for each in replayed.recording.faults if each["on"] <= fault["off"])
         truth = {name for each in begun for name in system.faults[each].components}
         for last in (each for each in during if each.at == during[-1].at):
-            found += _of_answer(last, truth, system, chance)
+            found += _of_look(last, truth, system, chance)
             found += _over_time([each for each in during if each.incident == last.incident], truth, system)
     return found
 
 
-def _of_answer(answer: Answer, truth: set[str], system: System, chance: random.Random) -> Iterator[str]:
-    seen, alerting = answer.case.observations, alerting_since(answer.case)
+def _of_look(look: Look, truth: set[str], system: System, chance: random.Random) -> Iterator[str]:
+    seen, alerting = look.case.observations, alerting_since(look.case)
 
     def blamed(changed: Observations, alerts=alerting) -> str | None:
-        return _blamed(diagnose(changed, alerts, answer.case.impact).diagnosis)
+        return _blamed(diagnose(changed, alerts, look.case.impact).diagnosis)
 
     usual = blamed(seen)
     for what, less in _with_less(seen, chance):
-        if (name := blamed(less)) and name != usual and truth.isdisjoint(components_of(name, system, answer.topology)):
+        if (name := blamed(less)) and name != usual and truth.isdisjoint(components_of(name, system, look.topology)):
             yield f"without {what}, {name} is blamed with confidence"
     if usual is None:
         return
@@ -57,14 +66,14 @@ def _of_answer(answer: Answer, truth: set[str], system: System, chance: random.R
         yield "more alerts from victims change the cause"
 
 
-def _over_time(answers: list[Answer], truth: set[str], system: System) -> Iterator[str]:
+def _over_time(looks: list[Look], truth: set[str], system: System) -> Iterator[str]:
     """Diagnose an incident at each moment, with the previous diagnosis as the server passes it on."""
     earlier, earlier_at, was_right = None, 0.0, False
-    for answer in answers:
-        newest = max((each.starts_at.timestamp() for each in answer.case.alerts if each.status == "firing"), default=0)
-        earlier = examine(replace(answer.case, earlier=earlier if newest <= earlier_at else None)).diagnosis
-        name, earlier_at = _blamed(earlier), answer.at
-        is_right = name is not None and not truth.isdisjoint(components_of(name, system, answer.topology))
+    for look in looks:
+        newest = max((each.starts_at.timestamp() for each in look.case.alerts if each.status == "firing"), default=0)
+        earlier = examine(replace(look.case, earlier=earlier if newest <= earlier_at else None)).diagnosis
+        name, earlier_at = _blamed(earlier), look.at
+        is_right = name is not None and not truth.isdisjoint(components_of(name, system, look.topology))
         if was_right and not is_right:
             yield "a right answer is withdrawn later"
         was_right = is_right

@@ -4,24 +4,20 @@ The services are built by the server's own code. The differences are that the cl
 investigations take no time, and the agents and stages run directly, without worker processes and the workflow engine.
 """
 
-import asyncio
-import logging
 import time
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, fields, replace
 from datetime import UTC, datetime
-from functools import cache, partial
 from typing import TypeVar
 
 from incident_commander.agents.case import Case
 from incident_commander.agents.diagnosis import justifies
 from incident_commander.composition.environments import build_environments
-from incident_commander.composition.foundation import Foundation, build_foundation
+from incident_commander.composition.foundation import Foundation
 from incident_commander.composition.models import build_models
 from incident_commander.composition.response import build_response
-from incident_commander.consensus.keys import Keyring, key_source
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.event import NewEvent
@@ -33,21 +29,18 @@ from incident_commander.domain.telemetry import Topology
 from incident_commander.ingest import Parsed, parse_pagerduty_change
 from incident_commander.ingest.sources import ENDPOINTS
 from incident_commander.ingest.sources.endpoint import Post
-from incident_commander.operating.data_folder import prepare_data_folder
 from incident_commander.paging.incident_text import cause_line
 from incident_commander.replay.incident_case import incident_case
 from incident_commander.response.follow_up import FollowUp
-from incident_commander.response.lifecycle import Lifecycle
 from incident_commander.response.recheck import Recheck
 from incident_commander.response.stage_context import Next, StageContext, load_record
 from incident_commander.response.stages import Stages
-from incident_commander.response.voting import VotersHere
 from incident_commander.response.workers import Timed, Workers
-from incident_commander.store import Database, migrate
 from incident_commander.telemetry.case_folder import CaseFolder
 
 from .connected import Scene, staged
 from .description import System
+from .in_process import Directly, InThisProcess, LoggedErrors, ReplayFailed, foundation, logged_errors
 from .prometheus.api import Parameters
 from .recording import Json, Recording
 
@@ -56,10 +49,6 @@ SERVER_STARTS_SECONDS = 120.0
 """How long after Prometheus the server starts. It then checks its sources, and so discovers the services."""
 LAST_LOOK_SECONDS = 1.0
 """How long before a fault ends its open incidents are investigated once more, as if a person had asked for it."""
-
-
-class ReplayFailed(Exception):
-    """The product reported an error, so its answers say nothing about the diagnosis."""
 
 
 @dataclass(frozen=True)
@@ -73,9 +62,9 @@ class Answer:
         explanation: The line about the cause in the notification, which is what people read first.
         action: The action that the agents voted for and passed on to the policy.
         stopped: The actions that the diagnosis justified, if the vote passed none on.
-        queries: The number of requests to Prometheus, including those of the check that led to the investigation.
+        queries: The number of requests to Prometheus, including those of the check that led to the investigation. A
+            server sends more, because it reads the telemetry again in each stage.
         cpu_seconds: The CPU time of all stages, including that of the stand-in for Prometheus.
-        case: What the agents would have seen, in a replay that keeps it.
     """
 
     at: float
@@ -87,10 +76,25 @@ class Answer:
     stopped: tuple[Action, ...] = ()
     queries: int = 0
     cpu_seconds: float = 0.0
-    case: Case | None = None
 
 
-@dataclass
+@dataclass(frozen=True)
+class Look:
+    """What the agents saw of an open incident, in an investigation or in the check whether one is needed.
+
+    Attributes:
+        at: When they saw it, in Unix seconds.
+        topology: The graph that was known then.
+    """
+
+    at: float
+    incident: IncidentId
+    topology: Topology
+    case: Case
+
+
+# At its end, `asyncio.run` in Python 3.11 formats its result twice, which would take seconds.
+@dataclass(repr=False)
 class Replayed:
     """What the product made of a recording.
 
@@ -98,6 +102,7 @@ class Replayed:
         topology: The graph at the end of the replay.
         requests: The path and the parameters of each request to Prometheus.
         refused: The queries that Prometheus would have answered with an error.
+        looks: The input of the agents over time, in a replay that keeps it.
     """
 
     recording: Recording
@@ -107,6 +112,7 @@ class Replayed:
     topology: Topology = field(default_factory=Topology)
     requests: list[tuple[str, Parameters]] = field(default_factory=list)
     refused: list[str] = field(default_factory=list)
+    looks: list[Look] = field(default_factory=list)
 
 
 async def replay(
@@ -119,7 +125,7 @@ async def replay(
 
     Args:
         diagnose: If false, alerts are only grouped and the graph is only discovered. No agent runs.
-        keep_cases: Whether the answers of a replay that does not diagnose hold the input of the agents.
+        keep_cases: Whether the result holds the input of the agents, as `looks`.
 
     Raises:
         ReplayFailed, Unsupported: The product, or the stand-in for Prometheus, failed.
@@ -158,8 +164,7 @@ async def _played(
     looks = {fault["off"] - LAST_LOOK_SECONDS for fault in recording.faults} | ({until} if until else set())
     requests = deque(sorted(recording.requests, key=lambda request: request["at"]))
     start = min(recording.start + SERVER_STARTS_SECONDS, end, *(each["at"] for each in requests))
-    async with staged(system, recording, start) as scene, _server(scene, diagnose) as server:
-        server.keeps_cases = keep_cases
+    async with staged(system, recording, start) as scene, _server(scene, diagnose, keep_cases) as server:
         while True:
             due = server.follow_up.due_at
             following = [*looks, *(each["at"] for each in requests), *([due.timestamp()] if due else [])]
@@ -179,17 +184,21 @@ async def _played(
 class _Server:
     """The services that take an alert to a proposed action."""
 
-    def __init__(self, scene: Scene, base: Foundation, diagnose: bool, errors: list[logging.LogRecord]) -> None:
+    def __init__(self, scene: Scene, base: Foundation, diagnose: bool, keep_cases: bool, errors: LoggedErrors) -> None:
         self.environments = build_environments(base, None, None, frozenset())
         response = build_response(base, self.environments, build_models(base), base.settings.memory)
         stages = response.stages
+        parts = {each.name: getattr(stages, each.name) for each in fields(stages)}
         if not diagnose:
-            stages = _OnlyEnding(**{each.name: getattr(stages, each.name) for each in fields(stages)})
+            stages = _OnlyEnding(**parts)
+        elif keep_cases:
+            stages = _reporting_cases(self._keep)(**parts)
         changed = Recheck(stages, self.environments).change if diagnose else None
         self.follow_up = FollowUp(base.database, self._queue, changed=changed)
-        self._lifecycle = _Directly(base.database, self.environments, stages, _no_practice)
+        self._lifecycle = Directly(base.database, self.environments, stages)
         self._scene, self._database, self._intake, self._errors = scene, base.database, response.intake, errors
-        self._diagnose, self._stages, self.keeps_cases = diagnose, stages, False
+        self._diagnose = diagnose
+        self._looks: dict[tuple[float, IncidentId], Look] = {}
         self._waiting: deque[tuple[IncidentId, int]] = deque()
         self._answers: list[Answer] = []
         self._counted = 0, time.process_time()
@@ -226,9 +235,7 @@ class _Server:
         while self._waiting:
             await self._investigate(*self._waiting.popleft())
             await self.follow_up.look()
-        if self._errors:
-            error = self._errors[0]
-            raise ReplayFailed(error.getMessage()) from (error.exc_info[1] if error.exc_info else None)
+        self._errors.check()
 
     async def result(self) -> Replayed:
         async with self._database.read() as unit:
@@ -237,7 +244,13 @@ class _Server:
             alerts = {each.id: await unit.alerts.of_incident(each.id) for each in incidents}
         topology, prometheus = await self._topology(), self._scene.prometheus
         refused = list(dict.fromkeys(prometheus.refused))
-        return Replayed(self._scene.recording, self._answers, records, alerts, topology, prometheus.requests, refused)
+        recording, looks = self._scene.recording, list(self._looks.values())
+        return Replayed(recording, self._answers, records, alerts, topology, prometheus.requests, refused, looks)
+
+    async def _keep(self, case: Case) -> None:
+        """Keep the newest case of each incident and moment. A check and its investigation read the same telemetry."""
+        at, incident_id = self._scene.seconds, case.incident.id
+        self._looks[at, incident_id] = Look(at, incident_id, await self._topology(), case)
 
     async def _queue(self, incident_id: IncidentId, round: int) -> None:
         self._waiting.append((incident_id, round))
@@ -254,8 +267,7 @@ class _Server:
             told = {"diagnosis": found, "explanation": cause_line(record), "action": action, "stopped": stopped}
             self._answers.append(replace(answer, **told))
         elif not self._diagnose and record.incident.ended_at is None:
-            read = partial(self._stages.case_at, record, self.environments.connections.environment, self._scene.now())
-            self._answers.append(replace(answer, case=await read() if self.keeps_cases else None))
+            self._answers.append(answer)
 
     def _cost(self) -> dict[str, float]:
         """Return the requests and the CPU time since the last call."""
@@ -270,26 +282,16 @@ class _Server:
 
 
 @asynccontextmanager
-async def _server(scene: Scene, diagnose: bool) -> AsyncIterator[_Server]:
-    settings, analysts = scene.settings, _InThisProcess(1) if diagnose else _NoAgents(1)
-    prepare_data_folder(settings)
-    await asyncio.to_thread(migrate, settings.resolved_database_url())
-    database = Database(settings.resolved_database_url(), settings.keys_dir / "ledger.pem", scene.now)
-    keyring = cache(partial(Keyring.load, key_source("files", settings.keys_dir), settings.keys_dir))
-    base = build_foundation(settings, awaited=False)
-    base = replace(base, database=database, analysts=analysts, voters=VotersHere(analysts, keyring))
-    errors, log = _Errors(logging.ERROR), logging.getLogger("incident_commander")
-    server = _Server(scene, base, diagnose, errors.records)
-    await database.open()
-    server.follow_up.open()
-    log.addHandler(errors)
-    try:
-        await server.environments.connections.check()
-        yield server
-    finally:
-        log.removeHandler(errors)
-        await server.environments.connections.close()
-        await database.close()
+async def _server(scene: Scene, diagnose: bool, keep_cases: bool) -> AsyncIterator[_Server]:
+    async with foundation(scene.settings, scene.now, InThisProcess(1) if diagnose else _NoAgents(1)) as base:
+        with logged_errors() as errors:
+            server = _Server(scene, base, diagnose, keep_cases, errors)
+            server.follow_up.open()
+            try:
+                await server.environments.connections.check()
+                yield server
+            finally:
+                await server.environments.connections.close()
 
 
 def _parse(request: Json, now: datetime) -> Parsed:
@@ -306,34 +308,9 @@ def _fires(request: Json) -> bool:
     return any(alert.status == "firing" for alert in parsed.alerts)
 
 
-class _Errors(logging.Handler):
-    """Collects the errors that the product logs when it goes on without a failed agent or source."""
-
-    def __init__(self, level: int) -> None:
-        super().__init__(level)
-        self.records: list[logging.LogRecord] = []
-
-    def emit(self, record: logging.LogRecord) -> None:
-        self.records.append(record)
-
-
-class _InThisProcess(Workers):
-    async def _submit(self, function: Callable[..., T], *args: object, **kwargs: object) -> Timed[T]:
-        started_at, start = datetime.now(UTC), time.perf_counter()
-        value = function(*args, **kwargs)
-        return Timed(value, started_at, (time.perf_counter() - start) * 1000)
-
-
 class _NoAgents(Workers):
     async def _submit(self, function: Callable[..., T], *args: object, **kwargs: object) -> Timed[T]:
         raise ReplayFailed(f"{function.__module__} was called in a replay that must not diagnose.")
-
-
-class _Directly(Lifecycle):
-    """Runs each stage once, and lets its errors end the replay."""
-
-    async def _durably(self, options: object, work: Callable[[], Awaitable[T]]) -> T:
-        return await work()
 
 
 class _OnlyEnding(Stages):
@@ -351,5 +328,13 @@ class _OnlyEnding(Stages):
         return "go_on"
 
 
-async def _no_practice(run: str) -> None:
-    raise ReplayFailed(f"A replay has no practice runs, but {run} was started.")
+def _reporting_cases(report: Callable[[Case], Awaitable[None]]) -> type[Stages]:
+    """Return a class of stages that reports each case that it reads."""
+
+    class Reporting(Stages):
+        async def case_at(self, *arguments: object) -> Case:
+            case = await super().case_at(*arguments)
+            await report(case)
+            return case
+
+    return Reporting

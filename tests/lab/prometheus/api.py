@@ -3,11 +3,13 @@
 import math
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from urllib.parse import parse_qs
+from functools import lru_cache
+from urllib.parse import unquote_plus
 
 import httpx
 import numpy as np
 import promql_parser
+from pydantic_core import to_json
 
 from ..recording import Recording
 from . import status
@@ -37,14 +39,19 @@ class RecordedPrometheus:
         self.refused: list[str] = []
         self.failures: list[Exception] = []
         self._recording = recording
+        self._answered: dict[tuple[float, str, str], tuple[Parameters, bytes]] = {}
 
     def respond(self, request: httpx.Request) -> httpx.Response:
         """Answer a request whose body has been read."""
         path = request.url.path.removeprefix("/api/v1/")
-        asked = parse_qs(f"{request.url.query.decode()}&{request.content.decode()}")
+        form = f"{request.url.query.decode()}&{request.content.decode()}"
+        key = self.storage.now, path, form  # most requests are sent several times at the same moment
+        asked, content = self._answered.get(key) or (_parameters(form), b"")
         self.requests.append((path, asked))
         try:
-            return httpx.Response(200, json={"status": "success", **self._answer(path, asked)})
+            content = content or to_json({"status": "success", **self._answer(path, asked)})
+            self._answered[key] = asked, content
+            return httpx.Response(200, content=content, headers={"content-type": "application/json"})
         except QueryError as error:
             self.refused.append(f"{error}: {_one(asked, 'query', path)}")
             body = {"status": "error", "errorType": error.kind, "error": str(error)}
@@ -120,6 +127,21 @@ class RecordedPrometheus:
         wanted, each = _one(asked, "metric"), int(_one(asked, "limit_per_metric", "0"))
         found = [(name, of[: each or None]) for name, of in self._recording.metadata.items() if wanted in ("", name)]
         return dict(found[: limit if limit > 0 else None])
+
+
+def _parameters(form: str) -> Parameters:
+    """Read a query string as `parse_qs` does, but decode each of the long and recurring queries only once."""
+    asked: dict[str, list[str]] = {}
+    for pair in form.split("&"):
+        name, _, value = pair.partition("=")
+        if value:
+            asked.setdefault(_decoded(name), []).append(_decoded(value))
+    return asked
+
+
+@lru_cache(maxsize=4096)
+def _decoded(text: str) -> str:
+    return unquote_plus(text)
 
 
 def _one(asked: Parameters, name: str, default: str = "") -> str:

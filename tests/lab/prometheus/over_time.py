@@ -41,6 +41,8 @@ def over_time(name: str, windows: Windows, *parameters: np.ndarray) -> Vector:
     """Apply one of `FUNCTIONS`. Each parameter has one value for each evaluation time."""
     fewest, function = FUNCTIONS[name]
     series = windows.series
+    if not series.labels:
+        return Vector.empty(len(windows.ends))
     first = np.searchsorted(windows.times, windows.ends - windows.range_ms)
     end = np.searchsorted(windows.times, windows.ends, "right")
     shape = (len(series.labels), len(windows.ends))

@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import timedelta
 from functools import lru_cache
 
@@ -36,7 +36,8 @@ def evaluate(query: str, storage: Storage, times: np.ndarray) -> Value:
         return _compiled(query)(storage, times)
 
 
-def matchers_of(selector: str) -> list[Matcher]:
+@lru_cache(maxsize=4096)
+def matchers_of(selector: str) -> Sequence[Matcher]:
     """Return the matchers of a series selector. Raise QueryError if it is not one."""
     if not isinstance(parsed := _parsed(selector), parser.VectorSelector):
         raise QueryError(f"{selector!r} is not a series selector", "bad_data")

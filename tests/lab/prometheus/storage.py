@@ -36,39 +36,57 @@ class Storage:
         self.series = series
         self.times = np.round((start + step * np.arange(series.times)) * 1000).astype(np.int64) - 1
         self.now = start
+        self._selected: dict[tuple[Matcher, ...], np.ndarray] = {}
         self._matches: dict[Matcher, np.ndarray] = {}
+        self._values: dict[str, tuple[list[str], np.ndarray]] = {}
 
     def latest(self, matchers: Sequence[Matcher], times: np.ndarray, *, timestamps: bool = False) -> Vector:
         """Return the newest sample of each matching series at each time, or its timestamp in seconds."""
+        if not (rows := self._rows(matchers)).size:  # most queries ask for metrics that the system does not have
+            return Vector.empty(len(times))
         columns = np.minimum(np.searchsorted(self.times, times, "right"), self._visible()) - 1
-        rows = self._rows(matchers)
         fresh = (columns >= 0) & (times - self.times[columns] <= LOOKBACK_MS)
         cells = np.ix_(rows, columns)
         values = np.tile(self.times[columns] / 1000, (len(rows), 1)) if timestamps else self.series.values[cells]
-        return Vector([self.series.labels[row] for row in rows], values, self.series.present[cells]).where(fresh)
+        labels = [self.series.labels[row] for row in rows.tolist()]
+        return Vector(labels, values, self.series.present[cells]).where(fresh)
 
     def between(self, matchers: Sequence[Matcher], first: float, last: float) -> tuple[Vector, np.ndarray]:
         """Return the matching series that have samples between two times, and the times of the columns."""
-        end = min(int(np.searchsorted(self.times, last, "right")), self._visible())
-        columns = slice(int(np.searchsorted(self.times, first)), end)
-        rows, series = self._rows(matchers), self.series
-        found = Vector(
-            [series.labels[row] for row in rows], series.values[rows, columns], series.present[rows, columns]
-        )
-        return found.where(), self.times[columns]
+        end = min(int(self.times.searchsorted(last, "right")), self._visible())
+        columns = slice(int(self.times.searchsorted(first)), end)
+        rows, series, times = self._rows(matchers), self.series, self.times[columns]
+        if not rows.size:
+            return Vector.empty(len(times)), times
+        labels = [series.labels[row] for row in rows.tolist()]
+        return Vector(labels, series.values[rows, columns], series.present[rows, columns]).where(), times
 
     def _visible(self) -> int:
-        return int(np.searchsorted(self.times, self.now * 1000))
+        return int(self.times.searchsorted(self.now * 1000))
 
     def _rows(self, matchers: Sequence[Matcher]) -> np.ndarray:
-        chosen = np.ones(len(self.series.labels), dtype=bool)
-        for matcher in matchers:
-            if matcher not in self._matches:
-                values = [labels.get(matcher[0], "") for labels in self.series.labels]
-                matching = {value for value in set(values) if matches(matcher, value)}
-                self._matches[matcher] = np.array([value in matching for value in values], dtype=bool)
-            chosen &= self._matches[matcher]
-        return np.flatnonzero(chosen)
+        selector = tuple(matchers)
+        if selector not in self._selected:
+            chosen = np.ones(len(self.series.labels), dtype=bool)
+            for matcher in selector:
+                chosen &= self._matching(matcher)
+            self._selected[selector] = np.flatnonzero(chosen)
+        return self._selected[selector]
+
+    def _matching(self, matcher: Matcher) -> np.ndarray:
+        """Return for each series whether it matches."""
+        if matcher not in self._matches:
+            values, positions = self._values_of(matcher[0])
+            self._matches[matcher] = np.array([matches(matcher, value) for value in values], dtype=bool)[positions]
+        return self._matches[matcher]
+
+    def _values_of(self, label: str) -> tuple[list[str], np.ndarray]:
+        """Return the different values of a label, and for each series the position of its value among them."""
+        if label not in self._values:
+            position_of: dict[str, int] = {}
+            positions = [position_of.setdefault(each.get(label, ""), len(position_of)) for each in self.series.labels]
+            self._values[label] = list(position_of), np.array(positions, dtype=int)
+        return self._values[label]
 
 
 def matches(matcher: Matcher, value: str) -> bool:

@@ -45,6 +45,10 @@ class Vector:
         present = np.array([row[2] for row in kept], dtype=bool).reshape(len(kept), times)
         return cls([row[0] for row in kept], values, present)
 
+    @classmethod
+    def empty(cls, times: int) -> "Vector":
+        return cls([], np.zeros((0, times)), np.zeros((0, times), dtype=bool))
+
     @property
     def times(self) -> int:
         return self.values.shape[1]
@@ -54,8 +58,11 @@ class Vector:
 
     def where(self, keep: np.ndarray | bool = True) -> "Vector":
         """Return the samples for which `keep` holds, without the series that have none left."""
+        if not self.labels:
+            return self
         present = self.present & keep
-        return Vector(self.labels, self.values, present).rows(np.flatnonzero(present.any(axis=1)))
+        kept, has_samples = Vector(self.labels, self.values, present), present.any(axis=1)
+        return kept if has_samples.all() else kept.rows(np.flatnonzero(has_samples))
 
     def grouped(self, key: Callable[[Labels], Hashable]) -> dict[Hashable, list[int]]:
         """Return the numbers of the rows that have each key."""
@@ -66,6 +73,8 @@ class Vector:
 
     def merged(self, error: str = SAME_LABELS) -> "Vector":
         """Join series that have the same labels. Raise QueryError if two of them have a sample at the same time."""
+        if len(self.labels) < 2:
+            return self
         groups = self.grouped(identity)
         if len(groups) == len(self.labels):
             return self

@@ -1,0 +1,107 @@
+"""Lets a replay reuse the results of the product's pure functions, instead of computing them again.
+
+Every stage of an investigation reads the telemetry, although the simulated clock stands still, and every investigation
+reads the earlier log lines again. The product's own code still computes the result for each different input. A server
+has no such caches, because its clock moves and they would grow with the logs.
+"""
+
+import contextlib
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from datetime import datetime
+from functools import cache
+from unittest.mock import patch
+
+from incident_commander.agents import diagnosis
+from incident_commander.analysis import symptoms
+from incident_commander.analysis.facts.courses import Course
+from incident_commander.analysis.logs.templates import mining, varying
+from incident_commander.analysis.logs.templates.scanning import Scanner
+from incident_commander.analysis.root_cause.gathering import Gathered
+from incident_commander.domain.alert import Alert
+from incident_commander.domain.findings import Impact
+from incident_commander.domain.ports import Environment
+from incident_commander.domain.telemetry import Observations
+from incident_commander.response import stages
+from incident_commander.telemetry.case_folder import log_fields
+from incident_commander.telemetry.log_files import entries, lines, reading, seeking
+from incident_commander.telemetry.log_files.lines import Line
+
+DAY_SECONDS = 86_400
+
+Observed = tuple[Observations, Impact | None]
+Observe = Callable[[Environment, datetime, datetime, Sequence[Alert]], Awaitable[Observed]]
+
+
+@contextlib.contextmanager
+def reused_results() -> Iterator[None]:
+    """Cache the functions in the whole process until the block ends. A nested block shares the outer results."""
+    level_in = cache(lines.level_in)
+    replacements = (
+        (seeking, "parse", _once_a_day(seeking.parse)),
+        (entries, "level", cache(entries.level)),
+        (lines, "level_in", level_in),
+        (log_fields, "level_in", level_in),
+        (reading, "read_line", cache(reading.read_line)),
+        (mining, "Scanner", cache(_caching(mining.Scanner))),
+        (varying, "condensed", cache(varying.condensed)),
+        (symptoms, "kinds_said", cache(symptoms.kinds_said)),
+        (Course, "of", staticmethod(cache(Course.of))),
+        (stages, "observe", _once_at_each_moment(stages.observe)),
+        (diagnosis, "gather", _once_for_each_reading(diagnosis.gather)),
+    )
+    with contextlib.ExitStack() as stack:
+        for owner, name, replacement in replacements:
+            stack.enter_context(patch.object(owner, name, replacement))
+        yield
+
+
+def _once_at_each_moment(observe: Observe) -> Observe:
+    """Cache the telemetry that was read for the same alerts at the same simulated moment."""
+    calls: list[tuple[Environment, tuple[object, ...], Observed]] = []
+
+    async def cached(environment: Environment, began_at: datetime, now: datetime, alerts: Sequence[Alert]) -> Observed:
+        for earlier, earlier_arguments, observed in calls:
+            if earlier is environment and earlier_arguments == (began_at, now, alerts):
+                return observed
+        observed = await observe(environment, began_at, now, alerts)
+        calls.append((environment, (began_at, now, alerts), observed))
+        return observed
+
+    return cached
+
+
+def _once_a_day(parse: Callable[[str, float], Line]) -> Callable[[str, float], Line]:
+    """Cache the parser of log lines. It needs the current time only to complete a date, such as one without a year."""
+    parsed: dict[tuple[str, float], Line] = {}
+
+    def cached(line: str, near: float) -> Line:
+        key = line, near // DAY_SECONDS
+        if key not in parsed:
+            parsed[key] = parse(line, near)
+        return parsed[key]
+
+    return cached
+
+
+def _caching(new_scanner: Callable[[frozenset[str]], Scanner]) -> Callable[[frozenset[str]], Scanner]:
+    def new_caching_scanner(constants: frozenset[str]) -> Scanner:
+        scanner = new_scanner(constants)
+        scanner.tokens = cache(scanner.tokens)
+        return scanner
+
+    return new_caching_scanner
+
+
+def _once_for_each_reading(gather: Callable[..., Gathered]) -> Callable[..., Gathered]:
+    """Cache the evidence by the identity of the observations, which cannot be hashed."""
+    calls: list[tuple[Observations, tuple[object, ...], Gathered]] = []
+
+    def cached(observations: Observations, *others: object) -> Gathered:
+        for earlier, earlier_others, gathered in calls:
+            if earlier is observations and earlier_others == others:
+                return gathered
+        gathered = gather(observations, *others)
+        calls.append((observations, others, gathered))
+        return gathered
+
+    return cached
