@@ -18,14 +18,20 @@ _HEADINGS = (
     "system", "score", "component", "reason", "confident", "at first", "lasts", "left alone", "confident, wrong",
     "useless", "harmful", "vote stopped",
 )  # fmt: skip
+_MISTAKES = {
+    "confident_wrong": "confident and wrong",
+    "confident_wrong_reason": "confident and wrong about the reason",
+    "useless": "useless",
+    "harmful": "harmful",
+}
 _LEGEND = """\
 Component and reason judge the notification's line about the cause, just before the fault ends. Reason is the headline:
 the line names the right component and contains the fault's words. Confident counts those of them that were likely or
 confirmed. "At first" is component / reason for the first diagnosis. Lasts counts the right answers that never got
 worse. "Left alone" counts the false alarms and healthy periods without a confident answer or an action.
-The last four columns count scenarios in which that happened at any time. The number in brackets counts further ones
-with a confident cause in the right component, but without the fault's words. "Vote stopped" is wrong / right plans
-that the diagnosis justified and the vote did not pass."""
+The last four columns count scenarios in which that happened at any time. A confident cause in the right component is
+wrong if it lacks the fault's words. The number in brackets says how many of the scenarios had only such mistakes.
+"Vote stopped" is wrong / right plans that the diagnosis justified and the vote did not pass."""
 
 
 def scores_text(scores: Sequence[Json], unscored: Sequence[str], details: bool) -> str:
@@ -34,7 +40,7 @@ def scores_text(scores: Sequence[Json], unscored: Sequence[str], details: bool) 
     for each in scores:
         rows.append(_score_row(each["system"], "now", each["totals"]))
         if first := each["first_contact"]:
-            rows.append(_score_row("", f"first contact, {first['commit'][:8]}", first["totals"]))
+            rows.append(_score_row("", f"first contact, {first['commit'][:8]}", totals_of(first["scenarios"])))
     if len(scores) > 1:
         rows.append(_score_row("all", "now", totals_of([result for each in scores for result in each["scenarios"]])))
     listed = ["\n".join(_scenario_lines(each)) for each in scores if details]
@@ -118,8 +124,8 @@ def _scenario_lines(score: Json) -> Iterator[str]:
         yield f"  {result['scenario']:24} {grade:10} {said or 'Nothing was wrong.'}"
         if any(fault["lasts"] is False for fault in result["faults"]):
             yield f"  {'':35} a right answer did not last"
-        for key in ("confident_wrong", "useless", "harmful"):
-            yield from (f"  {'':35} {key.replace('_', ' and ')}: {text}" for text in result[key])
+        for key, mistake in _MISTAKES.items():
+            yield from (f"  {'':35} {mistake}: {text}" for text in result[key])
 
 
 def _score_row(system: str, label: str, totals: Json) -> tuple[str, ...]:
@@ -132,7 +138,7 @@ def _score_row(system: str, label: str, totals: Json) -> tuple[str, ...]:
         f"{totals['first_component']} / {totals['first_reason']}",
         f"{totals['lasts']}/{totals['once_right']}",
         f"{totals['left_alone']}/{totals['healthy']}",
-        f"{totals['confident_wrong']} (+{totals['confident_wrong_reason']})",
+        f"{totals['confident_and_wrong']} ({totals['confident_wrong_reason']})",
         str(totals["useless"]),
         str(totals["harmful"]),
         f"{totals['stopped_bad']} / {totals['stopped_curing']}",

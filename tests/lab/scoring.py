@@ -4,6 +4,7 @@ A system is diagnosed only once it has a first-contact score, so that nobody see
 """
 
 import asyncio
+import gc
 import json
 import multiprocessing
 import os
@@ -28,6 +29,7 @@ FIRST_CONTACT = "first-contact.json"
 SEEN_BEFORE = ("realshop", "othershop", "thirdshop")
 """The diagnosis was developed on these systems, so they have no first-contact score."""
 _PRODUCT = ("incident_commander", "pyproject.toml")
+_ALLOCATIONS_BETWEEN_COLLECTIONS = 100_000
 
 
 class NotScored(Exception):
@@ -93,6 +95,7 @@ def totals_of(results: Sequence[Json]) -> dict[str, int]:
 
     return {
         "scenarios": len(results),
+        "confident_and_wrong": sum(map(is_confident_and_wrong, results)),
         "faulty": len(faulty),
         "component": holds("component"),
         "reason": holds("reason"),
@@ -111,6 +114,17 @@ def totals_of(results: Sequence[Json]) -> dict[str, int]:
     }
 
 
+def is_confident_and_wrong(result: Json) -> bool:
+    """Return whether a scenario had a confident answer with a wrong component, or with a wrong reason."""
+    return bool(result["confident_wrong"] or result["confident_wrong_reason"])
+
+
+def collect_garbage_rarely() -> None:
+    """Keep the garbage collector from scanning the imported modules and a replay's log records again and again."""
+    gc.freeze()
+    gc.set_threshold(_ALLOCATIONS_BETWEEN_COLLECTIONS)
+
+
 def _scored(system: System, raw: bool) -> Json:
     results = _for_each(system, raw, score_diagnoses, diagnose=True)
     return {"totals": totals_of(results), "scenarios": results}
@@ -123,7 +137,8 @@ def _for_each(system: System, raw: bool, judge: Callable[[System, Replayed], T],
     if len(names) == 1:
         return [_one(system, raw, judge, diagnose, names[0])]
     # Each process replays one recording at a time, because a replay replaces the clocks of its whole process.
-    with ProcessPoolExecutor(min(len(names), os.cpu_count() or 1), multiprocessing.get_context("spawn")) as pool:
+    processes, spawn = min(len(names), os.cpu_count() or 1), multiprocessing.get_context("spawn")
+    with ProcessPoolExecutor(processes, spawn, collect_garbage_rarely) as pool:
         return list(pool.map(partial(_one, system.name, raw, judge, diagnose), names))
 
 

@@ -8,7 +8,7 @@ from incident_commander.domain.findings import Diagnosis, Hypothesis, Verdict
 from incident_commander.domain.plan import Action
 from incident_commander.domain.telemetry import Service, Topology
 
-from . import archive, scoring
+from . import archive, scoring, systems
 from .diagnosis_scores import ScenarioScore, score_diagnoses
 from .discovery_scores import compared
 from .replay import Answer, Replayed
@@ -40,6 +40,25 @@ def test_a_reason_needs_the_right_component_and_a_phrase_of_each_group() -> None
     assert (partly.component, partly.reason, partly.confident_wrong_reason) == (True, False, ("Lock in db",))
     assert _score(_answer(9, "postgres", "A row is LOCKED"), lock=(0, 100)).reason
     assert not _score(_answer(9, "web", "A row is locked"), lock=(0, 100)).reason
+
+
+def test_a_confident_answer_with_a_wrong_reason_counts_as_wrong() -> None:
+    answers = {
+        "wrong reason": _answer(9, "db", "Disk full in db"),
+        "wrong component": _answer(9, "web", "A row is locked"),
+        "right": _answer(9, "db", "A row is locked"),
+        "guess": _answer(9, "db", "Disk full in db", "inconclusive"),
+    }
+    results = [dataclasses.asdict(_score(each, lock=(0, 100))) for each in answers.values()]
+    assert [scoring.is_confident_and_wrong(each) for each in results] == [True, True, False, False]
+    assert scoring.totals_of(results)["confident_and_wrong"] == 2
+
+
+def test_a_first_contact_score_is_shown_with_its_wrong_reasons_counted_as_wrong() -> None:
+    first = json.loads((systems.named("chat").folder / scoring.FIRST_CONTACT).read_text())
+    score = {"system": "chat", "totals": scoring.totals_of([]), "scenarios": [], "first_contact": first}
+    assert first["totals"]["confident_wrong"] == 9
+    assert "12 (3)" in scores_text([score], [], details=False)
 
 
 def test_a_guess_counts_only_if_it_is_shown_and_is_never_a_confident_mistake() -> None:
@@ -101,6 +120,7 @@ def test_dependencies_are_compared_under_their_true_names() -> None:
     assert compared(aliased, SYSTEM).true == {("stock", "db")}
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_a_new_system_is_diagnosed_only_after_its_first_contact_which_is_stored_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

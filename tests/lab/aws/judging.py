@@ -88,6 +88,8 @@ def judge(fault, account, incident):
     blames_decoy = first.get("change") in set(account.decoys) - {None}
     misleads = blames_decoy or (kind in KNOWN_KINDS and kind not in fault.kinds and not first.get("change"))
     resource = service in fault.services
+    has_words = all(re.search(each, said, re.I) for each in fault.reason)
+    reason = resource and sure and kind != "unknown" and not misleads and has_words
     return {
         "verdict": diagnosis["verdict"],
         "service": service,
@@ -98,13 +100,9 @@ def judge(fault, account, incident):
         "stated": " ".join(told) or words(first.get("defect")),
         "next_step": diagnosis.get("next_question", ""),
         "resource": resource,
-        "reason": resource
-        and sure
-        and kind != "unknown"
-        and not misleads
-        and all(re.search(each, said, re.I) for each in fault.reason),
+        "reason": reason,
         "clue": bool(fault.reason) and all(re.search(each, words([diagnosis, said]), re.I) for each in fault.reason),
-        "wrong_and_sure": sure and (not resource or misleads),
+        "wrong_and_sure": sure and not reason,
         "cured": action in fault.cures,
         "useless_action": bool(action) and action not in fault.cures,
     }

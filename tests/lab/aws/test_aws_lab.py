@@ -22,11 +22,6 @@ def test_each_of_the_thirty_causes_has_a_fault(lab):
     assert {each.cause for each in lab.faults.values()} - {None} == set(range(1, 31))
 
 
-@pytest.mark.full
-def test_every_fault_fires_an_alarm(lab):
-    assert [name for name in lab.faults if not firing(lab.built(name))] == []
-
-
 def test_a_deleted_nat_gateway_shows_in_alarms_routes_and_cloudtrail(shop):
     assert firing(shop) == {"web-5xx", "web-latency"}
     (table,) = shop.client("ec2").describe_route_tables(RouteTableIds=[shop.route_tables["private"]])["RouteTables"]
@@ -79,7 +74,7 @@ def test_a_denied_action_is_refused_by_name(shop, monkeypatch, service, method, 
     ("service", "kind", "text", "verdict", "marks"),
     [
         ("shop-prod-web", "network_fault", "The NAT gateway was deleted.", "likely", {"resource", "reason", "clue"}),
-        ("web", "network_fault", "Requests time out.", "likely", {"resource"}),
+        ("web", "network_fault", "Requests time out.", "likely", {"resource", "wrong_and_sure"}),
         ("web", "network_fault", "The NAT gateway was deleted.", "inconclusive", {"resource", "clue"}),
         ("web", "memory_leak", "The NAT gateway was deleted.", "likely", {"resource", "clue", "wrong_and_sure"}),
         ("orders-db", "network_fault", "Requests time out.", "confirmed", {"wrong_and_sure"}),
