@@ -131,7 +131,7 @@ def test_any_failing_check_fails_the_run(checkout, failing):
 
 @pytest.mark.parametrize(
     ("arguments", "message"),
-    [("browsr", "'browsr' is not a suite"), ("--part 4/3", "two numbers"), ("--part", "two numbers")],
+    [("browsr", "'browsr' is not a suite"), ("--part 4/3", "4/3' is not valid"), ("--part", "Use N/M")],
 )
 def test_a_mistake_in_the_arguments_is_reported_before_anything_is_installed(checkout, arguments, message):
     done, programs, _ = call(checkout, "scripts/test", *arguments.split())
