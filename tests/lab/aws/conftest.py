@@ -13,7 +13,7 @@ NUMBERS = count()
 
 
 @pytest.fixture(scope="module")
-def lab():
+def lab(external_programs):
     """The runner's modules, whose plain names are importable only during these tests."""
     with pytest.MonkeyPatch.context() as patch:
         patch.syspath_prepend(FOLDER)
@@ -29,7 +29,7 @@ def lab():
             shop.build(named[fault] if isinstance(fault, str) else SimpleNamespace(apply=fault))
             return shop
 
-        yield SimpleNamespace(run=run, faults=named, built=built)
+        yield SimpleNamespace(run=run, emulator=emulator, faults=named, built=built)
         emulator.close()
     for name, module in list(sys.modules.items()):
         if not name.startswith("tests.") and FOLDER in Path(vars(module).get("__file__") or "/").parents:

@@ -132,7 +132,8 @@ def load(name):
     ]
 
 
-def try_fault(fault, number, emulator, ports, work, options):
+def account_with(fault, number, emulator, options):
+    """Build a new account in which the fault has happened. `number` must differ from those of the other accounts."""
     account = options.account_class(
         emulator,
         f"1111222233{number:02}",
@@ -141,6 +142,11 @@ def try_fault(fault, number, emulator, ports, work, options):
         options.seed + zlib.crc32(fault.name.encode()) % 1000,
     )
     account.build(fault)
+    return account
+
+
+def try_fault(fault, number, emulator, ports, work, options):
+    account = account_with(fault, number, emulator, options)
     (folder := work / fault.name).mkdir(parents=True)
     port, began, sent, refused = ports.get(), time.monotonic(), {}, set()
     try:

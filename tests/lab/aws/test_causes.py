@@ -52,15 +52,6 @@ async def test_the_cause_is_named_with_its_cure_and_an_export_gives_the_same_ans
     assert (again.what, again.fix) == (defect.what, defect.fix)
 
 
-@pytest.mark.full
-async def test_every_fault_of_the_shop_gets_its_reason(lab, monkeypatch):
-    wrong = []
-    for name in lab.faults:
-        shop = lab.built(name)
-        wrong += [] if is_right(lab, shop, name, (await diagnosed(shop, monkeypatch))[1]) else [name]
-    assert wrong == []
-
-
 def diagnose(*arguments):
     return CliRunner().invoke(command_line(["diagnose"]), ["diagnose", *arguments])
 

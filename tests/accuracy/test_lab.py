@@ -1,0 +1,75 @@
+"""Each lab system meets its floors, and its answers survive changes that should not matter.
+
+Each recording is replayed once for both purposes, provided that all tests of a system run in the same process.
+"""
+
+import asyncio
+from dataclasses import asdict, dataclass
+from functools import cache
+
+import pytest
+
+from ..lab import archive, systems
+from ..lab.diagnosis_scores import score_diagnoses
+from ..lab.invariants import replay_and_vary
+from ..lab.recording import Json
+from ..lab.scoring import is_confident_and_wrong, require_first_contact, totals_of
+from ..lab.test_invariants import SCORED, assert_no_violation, recording_parameter
+from .floors import Measure, Score, assert_meets_floors, mistakes, successes
+
+pytestmark = pytest.mark.usefixtures("accuracy_run")
+
+RECORDINGS = [recording_parameter(system.name, name) for system in SCORED for name in system.all_scenarios()]
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The score of one recording, and the changes that mislead its diagnosis."""
+
+    result: Json
+    violations: list[str]
+
+
+@pytest.mark.parametrize(("name", "scenario"), RECORDINGS)
+def test_the_answer_survives_changes_that_should_not_matter(name: str, scenario: str) -> None:
+    assert_no_violation(name, scenario, outcome_of(name, scenario).violations)
+
+
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("name", systems.names())
+def test_a_system_meets_its_floors(name: str) -> None:
+    system = systems.named(name)
+    require_first_contact(system)
+    results = {scenario: outcome_of(name, scenario).result for scenario in system.all_scenarios()}
+    assert_meets_floors(f"lab/{name}", score_of(results))
+
+
+@cache
+def outcome_of(name: str, scenario: str) -> Outcome:
+    system = systems.named(name)
+    replayed, violations = asyncio.run(replay_and_vary(system, archive.load(system, scenario)))
+    return Outcome(asdict(score_diagnoses(system, replayed)), violations)
+
+
+def score_of(results: dict[str, Json]) -> Score:
+    """Count the scenarios as `scripts/lab score` does."""
+    faulty = {name: totals_of([result]) for name, result in results.items() if result["faults"]}
+    healthy = {name: totals_of([result]) for name, result in results.items() if not result["faults"]}
+
+    def among_faulty(total: str) -> Measure:
+        return successes({name: totals[total] for name, totals in faulty.items()})
+
+    return {
+        "faults": Measure(len(faulty)),
+        "right_component": among_faulty("component"),
+        "right_reason": among_faulty("reason"),
+        "right_reason_and_confident": among_faulty("confident_reason"),
+        "right_reason_at_first": among_faulty("first_reason"),
+        "lasts": among_faulty("lasts"),
+        "cures_proposed": among_faulty("curing"),
+        "without_fault": Measure(len(healthy)),
+        "left_alone": successes({name: totals["left_alone"] for name, totals in healthy.items()}),
+        "confident_and_wrong": mistakes({name: is_confident_and_wrong(result) for name, result in results.items()}),
+        "useless_actions": mistakes({name: result["useless"] for name, result in results.items()}),
+        "harmful_actions": mistakes({name: result["harmful"] for name, result in results.items()}),
+    }
