@@ -18,6 +18,8 @@ from .suites import unit_of
 __all__ = ["real_run", "shortcuts", "stored_recording"]
 
 LONG = (
+    "tests/accuracy/test_aws.py",
+    "tests/accuracy/test_lab.py",
     "tests/api/test_sweep.py",
     "tests/replay/test_stored_results.py",
     "tests/sandbox/test_answers.py",

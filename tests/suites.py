@@ -81,6 +81,8 @@ def unit_of(test_id):
     file, _, name = test_id.partition("::")
     if file == "tests/api/test_sweep.py" and name.startswith("test_many"):
         return test_id  # together they take half an hour
+    if file == "tests/accuracy/test_aws.py":
+        return test_id  # each account takes minutes
     if file == "tests/accuracy/test_lab.py":
         system = re.search(r"\[(\w+)", name)[1]
         return f"{file}[{system}]"  # the tests of a system share its replays

@@ -12,6 +12,7 @@ from .toy import LOG, ON, toy_recording, toy_system
 PACKED = sorted(systems.FOLDER.glob(f"*/{archive.NAME}"))
 
 
+@pytest.mark.usefixtures("long_computation")
 def test_every_packed_system_is_small_and_free_of_local_paths() -> None:
     for file in PACKED:
         assert file.stat().st_size < archive.MOST_BYTES, file

@@ -16,6 +16,8 @@ from ..reasoning.model_server import model_server
 from .model.marks import mark_model
 from .model.sources import lab_case
 
+pytestmark = pytest.mark.usefixtures("long_computation")
+
 CONVERSATIONS = json.loads((Path(__file__).parent / "model" / "conversations.json").read_text(encoding="utf-8"))
 QUICK = ("eks/", "registry/")
 

@@ -145,7 +145,7 @@ def _paired(recording: Recording, folder: Path) -> Iterator[Pair]:
 
 
 @pytest.fixture(scope="module")
-def pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
+def pair(external_programs: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
     with _paired(_recording(), tmp_path_factory.mktemp("promql")) as paired:
         yield paired
 
@@ -178,6 +178,7 @@ def test_series_and_labels_are_listed_as_prometheus_lists_them(pair: Pair) -> No
 
 
 @pytest.mark.full
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.loopback
 @pytest.mark.parametrize("name", SEEN_BEFORE)
 async def test_the_queries_of_a_real_replay_and_its_rules_are_answered_as_prometheus_does(

@@ -14,6 +14,7 @@ def test_every_scenario_is_recorded(name):
     assert (system.folder / archive.NAME).stat().st_size < archive.MOST_BYTES
 
 
+@pytest.mark.usefixtures("long_computation")
 @pytest.mark.parametrize(
     ("name", "scenario"),
     [("chat", "dns-record-missing"), ("filestore", "etcd-password-rotated"), ("webmail", "slow-database-link")],
