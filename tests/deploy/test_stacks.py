@@ -408,6 +408,7 @@ def test_a_stage_with_ai_actions_and_no_standby_is_clean_too(stages, tmp_path):
     assert all(each in template for each in ("bedrock:InvokeModel", "ecs:UpdateService", "/config/resources.toml"))
 
 
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.full
 def test_the_stacks_of_every_commercial_region_are_clean_in_that_region(tmp_path):
     example = load_stage(EXAMPLE, "production")
@@ -424,6 +425,7 @@ def test_the_stacks_of_every_commercial_region_are_clean_in_that_region(tmp_path
     assert "Budget" in template_in(tmp_path / "eu-west-1", "app")["Resources"]  # where released stages have it
 
 
+@pytest.mark.usefixtures("external_programs")
 @pytest.mark.full
 def test_a_finding_of_cdk_nag_stops_the_synthesis(tmp_path):
     any_secret = {"IC_LOKI_TOKEN": "arn:aws:secretsmanager:eu-west-1:111122223333:secret:*-AbCdEf"}
