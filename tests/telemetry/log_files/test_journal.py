@@ -39,7 +39,7 @@ def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Install:
 
 
 @pytest.fixture
-def journal(tmp_path: Path, install: Install) -> None:
+def journal(external_programs: None, tmp_path: Path, install: Install) -> None:
     if not WRITER or not JOURNALCTL:
         pytest.skip("journalctl or systemd-journal-remote is missing; install the package systemd-journal-remote")
     entries = [
