@@ -28,6 +28,7 @@ LONG_LINES = ('msg="' + "a" * 250_000, 'msg="' + "\\" * 250_000, "msg=v " * 40_0
 
 _HISTORY_SECONDS = 74 * 60
 """Prometheus returns about 300 points for this period, as many as for two weeks, but loads it much faster."""
+_SCRAPE_SECONDS = 15
 _SCAN_WINDOW = timedelta(days=14)
 _MAX_QUERIES = 100
 _CERTIFICATE_LIFETIME = timedelta(days=60)
@@ -117,6 +118,9 @@ def _fleet_samples(end: int) -> Iterator[str]:
     every_minute = range(end - _HISTORY_SECONDS, end, 60)
     every_four_minutes = every_minute[::4]  # enough for constant values, because Prometheus looks back five minutes
     expires_at = end + _CERTIFICATE_LIFETIME.total_seconds()
+    # The scan takes its step from the scrape interval of the last two minutes. One target is enough to show that.
+    scrapes = range(end - _HISTORY_SECONDS, end + _HISTORY_SECONDS, _SCRAPE_SECONDS)
+    yield from (f'up{{job="prometheus",instance="localhost:9090"}} 1 {at}\n' for at in scrapes)
     for number in range(FLEET_SERVICES):
         target = f'job="service{number}",instance="10.0.{number // 250}.{number % 250}:8080"'
         yield from (f"up{{{target}}} 1 {at}\n" for at in every_four_minutes)
