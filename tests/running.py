@@ -14,10 +14,21 @@ from incident_commander.bench.process_group import EndedTooSoon, NeverHappened, 
 
 from .suites import guard
 
-__all__ = ["REPOSITORY", "EndedTooSoon", "NeverHappened", "ProcessGroup", "free_port", "require_program", "wait_until"]
+__all__ = [
+    "PUBLIC_DATA",
+    "REPOSITORY",
+    "EndedTooSoon",
+    "NeverHappened",
+    "ProcessGroup",
+    "free_port",
+    "require_program",
+    "wait_until",
+]
 
 REPOSITORY = Path(__file__).resolve().parent.parent
 """The checkout under test."""
+PUBLIC_DATA = REPOSITORY.parent / "shared" / "data"
+"""The public data sets that some tests score. Those tests are skipped if the folder is missing."""
 
 _WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 _OWN_PORTS = range(20_000 + _WORKER, 32_768, int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1")))

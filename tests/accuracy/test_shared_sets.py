@@ -1,4 +1,4 @@
-"""The labelled data sets beside the checkout meet their floors. They are not part of the repository."""
+"""The labelled data sets next to the checkout meet their floors. They are not part of the repository."""
 
 from pathlib import Path
 
@@ -13,13 +13,12 @@ from incident_commander.bench.public_data.nab import run_nab
 from incident_commander.bench.public_data.petshop import run_petshop
 from incident_commander.bench.public_data.rootcause import run_rootcause
 
-from ..running import REPOSITORY
+from ..running import PUBLIC_DATA
 from .floors import Measure, assert_meets_floors, mistakes, stored_floors, successes
 
 pytestmark = pytest.mark.usefixtures("accuracy_run")
 
-DATA = REPOSITORY.parent / "shared" / "data"
-PRESENT = {each.name: each for each in sets_in(DATA).values()}
+PRESENT = {each.name: each for each in sets_in(PUBLIC_DATA).values()}
 STORED = {name.removeprefix("causes/") for name in stored_floors() if name.startswith("causes/")}
 
 
@@ -74,7 +73,7 @@ def test_bench_nab_meets_its_floors() -> None:
 
 def require_folder(name: str) -> Path:
     """Return the folder of a data set, or skip the test if it is absent."""
-    folder = DATA / name
+    folder = PUBLIC_DATA / name
     if not folder.is_dir():
         pytest.skip(f"needs the data set in {folder}")
     return folder

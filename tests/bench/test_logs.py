@@ -11,9 +11,9 @@ from incident_commander.bench.public_data.log_data import read_labelled_logs
 from incident_commander.bench.public_data.logs import grouping_accuracy, logs_table, run_logs
 from incident_commander.bench.reading import BadData
 
-from ..running import REPOSITORY
+from ..running import PUBLIC_DATA
 
-GIVEN = REPOSITORY.parent / "shared" / "data" / "loghub_2k"
+GIVEN = PUBLIC_DATA / "loghub_2k"
 HEAD = "LineId,Content,EventId,EventTemplate"
 ROWS = ['1,"opened, port 1",E1,t', '2,"opened, port 22",E1,t', "3,closed,E2,t"]
 

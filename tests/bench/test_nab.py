@@ -17,9 +17,9 @@ from incident_commander.bench.public_data.nab_scoring import NEVER, best_thresho
 from incident_commander.bench.public_data.nab_validation import cross_validate
 from incident_commander.domain.telemetry import FloatArray
 
-from ..running import REPOSITORY
+from ..running import PUBLIC_DATA
 
-PUBLIC_DATA = REPOSITORY.parent / "shared" / "data" / "nab"
+GIVEN = PUBLIC_DATA / "nab"
 COSTS = CostMatrix(tpWeight=1.0, fnWeight=1.0, fpWeight=0.11)
 PROFILES = {
     "standard": {"CostMatrix": {"tpWeight": 1.0, "fnWeight": 1.0, "fpWeight": 0.11, "tnWeight": 1.0}},
@@ -245,8 +245,8 @@ def test_fitting_and_freezing_at_once_is_refused(folder: Path) -> None:
     assert bench("--data", folder, "--fit", "a.json", "--threshold", "b.json").exit_code == 2
 
 
-@pytest.mark.skipif(not PUBLIC_DATA.is_dir(), reason="needs NAB's series in ../shared/data/nab")
+@pytest.mark.skipif(not GIVEN.is_dir(), reason="needs NAB's series in ../shared/data/nab")
 def test_the_public_series_are_read_with_all_their_windows() -> None:
-    corpus = read_corpus(PUBLIC_DATA)
+    corpus = read_corpus(GIVEN)
     assert (len(corpus.series), sum(len(each.windows) for each in corpus.series)) == (34, 67)
     assert sum(each.values.size for each in corpus.series) == 228_257

@@ -13,8 +13,9 @@ from incident_commander.bench.public_data.petshop import PetShopResult, petshop_
 from incident_commander.bench.public_data.petshop_data import read_graph, read_metrics, read_petshop
 from incident_commander.bench.reading import BadData
 
-REPOSITORY = Path(__file__).parents[2]
-GIVEN = REPOSITORY.parent / "shared" / "data" / "petshop"
+from ..running import PUBLIC_DATA, REPOSITORY
+
+GIVEN = PUBLIC_DATA / "petshop"
 
 NODES = ("site", "search", "table", "pay")
 EDGES = {"site": ("search", "pay"), "search": ("table",)}

@@ -8,7 +8,9 @@ from incident_commander.bench.commands import app
 from incident_commander.bench.public_data.rootcause import f1, rootcause_table, run_rootcause
 from incident_commander.bench.reading import BadData
 
-SHARED = Path(__file__).parents[3] / "shared" / "data" / "rootcausebench"
+from ..running import PUBLIC_DATA
+
+SHARED = PUBLIC_DATA / "rootcausebench"
 KEYS = {
     "cases", "commit_correct", "first_failing_service_correct", "remediation_correct", "blast_radius_f1", "decoys_hit",
     "seconds",

@@ -5,9 +5,9 @@ import json
 import pytest
 from pydantic import JsonValue
 
-from ..running import REPOSITORY
+from ..running import PUBLIC_DATA
 
-_FOLDER = REPOSITORY.parent / "shared" / "data" / "alert_payloads"
+_FOLDER = PUBLIC_DATA / "alert_payloads"
 
 
 def payload(name: str) -> JsonValue:

@@ -1,6 +1,6 @@
 """Lets a replay reuse the results of the product's pure functions, instead of computing them again.
 
-Every stage of an investigation reads the telemetry, although the simulated clock stands still, and every investigation
+Every stage of an investigation reads the telemetry, although no simulated time passes, and every investigation
 reads the earlier log lines again. The product's own code still computes the result for each different input. A server
 has no such caches, because its clock moves and they would grow with the logs.
 """

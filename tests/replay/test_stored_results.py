@@ -19,14 +19,13 @@ from incident_commander.sandbox.scenarios import load_scenarios
 
 from ..forked import run_command
 from ..loopback.account import stand_in_recordings
-from ..running import REPOSITORY
+from ..running import PUBLIC_DATA, REPOSITORY
 
 pytestmark = pytest.mark.usefixtures("long_computation")
 
 RECORDINGS = [f"{each.scenario}-{each.seed}" for each in chosen_recordings()]
 SAMPLED_RECORDING = "api_overload-3"
 SAMPLED_CASE = ("database_cascade", 2001)
-DATA = REPOSITORY.parent / "shared" / "data"
 ROUNDING = 1e-3
 """Probabilities may differ by this much between processors."""
 
@@ -95,9 +94,9 @@ def test_the_calibration_on_simulations_is_as_stored() -> None:
 
 @pytest.mark.usefixtures("accuracy_run")
 @pytest.mark.timeout(1800)
-@pytest.mark.skipif(not DATA.is_dir(), reason="needs the public data sets in ../shared/data")
+@pytest.mark.skipif(not PUBLIC_DATA.is_dir(), reason="needs the public data sets in ../shared/data")
 def test_the_calibration_on_public_data_is_as_stored() -> None:
-    assert_as_stored(load_report(), calibration.data_halves(DATA))
+    assert_as_stored(load_report(), calibration.data_halves(PUBLIC_DATA))
 
 
 def assert_as_stored(stored: CalibrationReport, halves: list[calibration.Halves]) -> None:

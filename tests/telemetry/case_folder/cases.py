@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from ...running import REPOSITORY
+from ...running import PUBLIC_DATA
 
-GIVEN = REPOSITORY.parent / "shared" / "data" / "rootcausebench" / "cases"
+GIVEN = PUBLIC_DATA / "rootcausebench" / "cases"
 FIRED_AT = "2026-03-02T10:00:00Z"
 
 
