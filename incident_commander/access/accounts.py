@@ -11,6 +11,7 @@ from ..store.accounts import Account, Credential
 from ..store.encrypted import EncryptedValues
 from ..store.personal_channels import expire_devices, put_encrypted_channels
 from .authenticator import LONGEST_NAME, Operator, Unauthenticated
+from .holders import approvers, roles_of
 from .passwords import hash_password
 from .rights import RIGHTS, Forbidden, Rights, Teams, parse_roles
 from .token import digest_of
@@ -39,13 +40,16 @@ class Accounts:
 
     def roles_of(self, account: Account) -> tuple[str, ...]:
         """Return the account's own roles together with the roles of its groups."""
-        groups = (*account.groups, "*") if account.subject else ()
-        inherited = (role for group in groups for role in self.group_roles.get(group, ()))
-        return () if account.revoked else tuple(dict.fromkeys((*account.roles, *inherited)))
+        return roles_of(account, self.group_roles)
 
     def rights_of(self, account: Account) -> Rights:
         """Return the rights that the account's current roles grant."""
         return Rights.of(self.roles_of(account), self.teams)
+
+    async def approvers(self, service: str, named_by_policy: Sequence[str]) -> list[str]:
+        """Return the names of those who can approve an action on a service now."""
+        async with self.database.read(urgent=True) as unit:
+            return approvers(await unit.accounts.all(), service, named_by_policy, self.teams, self.group_roles)
 
     async def invite(self, name: str, roles: str, by: str) -> str:
         """Create an account and return the invitation secret.

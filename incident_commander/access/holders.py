@@ -1,0 +1,42 @@
+"""Finds the people who hold a right, so that a request can go to somebody who may answer it."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from ..store.accounts import Account
+from .rights import Right, Rights, Teams
+
+GroupRoles = Mapping[str, Sequence[str]]
+"""A mapping from each group of the identity provider to its roles. `*` stands for everybody who signs in there."""
+
+
+def holders(
+    accounts: Iterable[Account], right: Right, services: Sequence[str], teams: Teams, group_roles: GroupRoles
+) -> list[str]:
+    """Return the names of the accounts that hold a right for at least one of the services.
+
+    If `services` is empty, only those who hold the right for all services are returned.
+    """
+    return [each.name for each in accounts if Rights.of(roles_of(each, group_roles), teams).has(right, services)]
+
+
+def approvers(
+    accounts: Sequence[Account], service: str, named_by_policy: Sequence[str], teams: Teams, group_roles: GroupRoles
+) -> list[str]:
+    """Return the names of those who can approve an action on a service now.
+
+    An account needs the role and an accepted invitation. If the policy names approvers, it must be one of them. A name
+    in the policy that has no account is included, because that person answers in Slack or with the operator token.
+    """
+    can_sign_in = (each for each in accounts if each.password_hash or each.subject)
+    entitled = holders(can_sign_in, "approve", [service], teams, group_roles)
+    if not named_by_policy:
+        return entitled
+    with_account = {each.name.lower() for each in accounts}
+    return [name for name in named_by_policy if name in entitled or name.lower() not in with_account]
+
+
+def roles_of(account: Account, group_roles: GroupRoles) -> tuple[str, ...]:
+    """Return the account's own roles together with the roles of its groups. A revoked account has none."""
+    groups = (*account.groups, "*") if account.subject else ()
+    inherited = (role for group in groups for role in group_roles.get(group, ()))
+    return () if account.revoked else tuple(dict.fromkeys((*account.roles, *inherited)))

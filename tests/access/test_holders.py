@@ -1,0 +1,28 @@
+"""Who holds a right, and who can approve an action."""
+
+from incident_commander.access.holders import approvers, holders
+from incident_commander.store.accounts import Account
+
+TEAMS = {"payments": ["Checkout", "billing"]}
+GROUP_ROLES = {"sre": ("approver",)}
+ACCOUNTS = [
+    Account(name="Ana", roles=("responder",), password_hash="x"),
+    Account(name="Ben", roles=("approver:@payments",), password_hash="x"),
+    Account(name="Cy", groups=("sre",), subject="proxy"),
+    Account(name="Dora", roles=("admin",)),
+    Account(name="Eve", roles=("admin",), revoked=True),
+]
+
+
+def test_a_right_is_held_through_a_role_a_team_or_a_group_but_not_after_revocation():
+    assert holders(ACCOUNTS, "approve", ["checkout"], TEAMS, GROUP_ROLES) == ["Ben", "Cy", "Dora"]
+    assert holders(ACCOUNTS, "approve", ["search"], TEAMS, GROUP_ROLES) == ["Cy", "Dora"]
+    assert holders(ACCOUNTS, "administer", [], TEAMS, GROUP_ROLES) == ["Dora"]
+
+
+def test_somebody_who_has_not_accepted_their_invitation_cannot_approve_yet():
+    assert approvers(ACCOUNTS, "checkout", (), TEAMS, GROUP_ROLES) == ["Ben", "Cy"]
+
+
+def test_an_approver_named_by_the_policy_also_needs_the_role_unless_they_have_no_account():
+    assert approvers(ACCOUNTS, "checkout", ("Ana", "Ben", "Eve", "Finn"), TEAMS, GROUP_ROLES) == ["Ben", "Finn"]
