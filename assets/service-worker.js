@@ -4,21 +4,38 @@ const ACKNOWLEDGE_TIMEOUT_MS = 10_000;
 
 self.addEventListener("install", () => self.skipWaiting());
 
-self.addEventListener("push", (event) => {
-  const { title, body, url, tag, urgent = true } = event.data.json();
+self.addEventListener("push", (event) => event.waitUntil(show(event.data.json())));
+
+// Every push must show a notification, or iOS cancels the subscription. `tag` identifies the incident.
+async function show({ title, body, url, tag, urgent = true }) {
   const canAcknowledge = url.includes("/api/ack/");
-  event.waitUntil(
-    self.registration.showNotification(title, {
-      body,
-      tag,
-      data: { url },
-      icon: inApp("icon-192.png"),
-      renotify: urgent && Boolean(tag), // otherwise a repeated page would replace the first one without a sound
-      requireInteraction: canAcknowledge,
-      actions: canAcknowledge ? [{ action: "acknowledge", title: "Acknowledge" }] : [],
-    }),
-  );
-});
+  const options = {
+    body,
+    tag,
+    data: { url, incident: tag },
+    icon: inApp("icon-192.png"),
+    renotify: urgent && Boolean(tag), // otherwise a repeated page would replace the first one without a sound
+    requireInteraction: canAcknowledge,
+    actions: canAcknowledge ? [{ action: "acknowledge", title: "Acknowledge" }] : [],
+  };
+  const hasRenotify = "renotify" in (self.Notification?.prototype ?? {});
+  if (hasRenotify || !tag) return self.registration.showNotification(title, options);
+
+  // Firefox and Safari make a sound only for a new tag. An update that is not urgent reuses the last one.
+  const earlier = await notificationsAbout(tag);
+  const ownTag = urgent ? `${tag}/${crypto.randomUUID()}` : (earlier.at(-1)?.tag ?? tag);
+  await self.registration.showNotification(title, { ...options, tag: ownTag });
+  for (const each of earlier) if (each.tag !== ownTag) each.close();
+}
+
+async function notificationsAbout(incident) {
+  try {
+    return (await self.registration.getNotifications()).filter(({ data }) => data?.incident === incident);
+  } catch (error) {
+    console.warn("The earlier notifications could not be listed, so they stay.", error);
+    return [];
+  }
+}
 
 self.addEventListener("notificationclick", (event) => {
   const { notification } = event;

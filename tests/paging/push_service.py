@@ -7,6 +7,7 @@ from base64 import urlsafe_b64encode
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
+import jwt
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
@@ -18,6 +19,8 @@ from tests.http_server import QuietHandler, http_server
 class PushService:
     url: str = ""
     status: int = 201
+    refused_contact: str = ""
+    """A VAPID contact that gets 403, as one at a private host name does from Apple."""
     requests: list = field(default_factory=list)
     """The path, the headers and the body of each request."""
 
@@ -33,6 +36,13 @@ class PushService:
     def messages(self):
         return [json.loads(self._decrypted(body)) for path, _, body in self.requests if path.startswith("/send/")]
 
+    @property
+    def contacts(self):
+        return [_contact(headers) for path, headers, _ in self.requests if path.startswith("/send/")]
+
+    def status_for(self, headers):
+        return 403 if _contact(headers) == self.refused_contact else self.status
+
     def _decrypted(self, body):
         salt, sender, ciphertext = body[:16], body[21:86], body[86:]
         shared = self._key.exchange(ec.ECDH(), ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), sender))
@@ -41,6 +51,11 @@ class PushService:
         record = AESGCM(key[:16]).decrypt(nonce[:12], ciphertext, None).rstrip(b"\0")
         assert record.endswith(b"\2")
         return record[:-1]
+
+
+def _contact(headers):
+    token = headers["authorization"].removeprefix("vapid t=").partition(",")[0]
+    return jwt.decode(token, options={"verify_signature": False})["sub"]
 
 
 def _hkdf(salt, secret, info):
@@ -56,7 +71,7 @@ def push_service():
         def do_POST(self):
             body = self.rfile.read(int(self.headers["content-length"]))
             service.requests.append((self.path, self.headers, body))
-            self.send_response(service.status if self.path.startswith("/send/") else 200)
+            self.send_response(service.status_for(self.headers) if self.path.startswith("/send/") else 200)
             self.send_header("Location", f"{service.url}/elsewhere")
             self.send_header("Content-Length", "0")
             self.end_headers()

@@ -54,6 +54,7 @@ async def test_a_page_is_encrypted_for_the_device_and_signed_with_the_key_that_b
     assert (message["title"], message["url"], message["tag"]) == (sent.subject, sent.link, sent.key)
     assert "/api/ack/" in message["url"]
     assert "Affected: checkout" in message["body"]
+    assert "http" not in message["body"]
     assert (headers["urgency"], headers["ttl"], headers["content-encoding"]) == ("high", "3600", "aes128gcm")
     token, key = headers["authorization"].removeprefix("vapid t=").split(", k=")
     public = ec.EllipticCurvePublicKey.from_encoded_point(ec.SECP256R1(), urlsafe_b64decode(f"{shop.key}=="))
@@ -67,6 +68,27 @@ async def test_a_long_message_fits_into_4096_bytes_and_keeps_its_link(shop, text
     assert await shop.routing.channels[PHONE].send(message) == ""
     assert len(shop.push.requests[0][2]) <= 4096
     assert shop.push.messages[0]["url"] == message.link
+
+
+async def test_a_push_keeps_text_that_has_a_link_and_leaves_out_our_own_links_and_commands(shop):
+    kept = ["https://shop.example/cart answers 500", "Down: https://shop.example", "https://shop.example/pay"]
+    ours = ["Command: kubectl get pods", "Runbook: https://wiki.example/a", "https://ic.example/ops/incidents/inc-1"]
+    message = Message("Errors", "\n".join((*kept, *ours)), "critical", link="https://ic.example/ops")
+    assert await shop.routing.channels[PHONE].send(message) == ""
+    assert shop.push.messages[0]["body"].splitlines() == kept
+
+
+@pytest.mark.parametrize("host", ["localhost", "ic.local", "ic.corp.internal", "pager", "10.0.0.7", "[fd00::7]"])
+async def test_a_private_host_name_is_not_used_as_the_contact(shop, host):
+    settings = Settings(push_services=[shop.push.url], public_url=f"https://{host}")
+    assert await PersonalChannels(shop.database, shop.routing, settings).send_test(ANA, shop.device) == ""
+    assert shop.push.contacts == ["mailto:incident-commander@example.com"]
+
+
+async def test_a_push_whose_contact_is_refused_is_sent_again_with_another(shop):
+    shop.push.refused_contact = "mailto:incident-commander@ic.example"
+    assert await shop.personal.send_test(ANA, shop.device) == ""
+    assert shop.push.contacts == [shop.push.refused_contact, "mailto:incident-commander@example.com"]
 
 
 @pytest.mark.parametrize("status", [503, 307])

@@ -37,6 +37,12 @@ _TITLE_BYTES, _BODY_BYTES = 300, 1000
 _AUTH_BYTES = 16
 _ENDPOINT = re.compile(r"(https?://[a-z0-9.-]+(?::[0-9]{1,5})?)/[!-~]{1,2000}")
 _EXPIRED = (HTTPStatus.NOT_FOUND, HTTPStatus.GONE)
+_REFUSED = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
+_PLACEHOLDER_CONTACT = "incident-commander@example.com"
+"""The contact that replaces one at a private host name, which Apple refuses (web-push-libs/web-push issue 947)."""
+_PUBLIC_DOMAIN = re.compile(r".+\.(?!(?:local|localhost|internal|invalid)$)[a-z][a-z0-9-]+")
+_LINK_LINE = re.compile(rf"(?:Acknowledge|Incident|Runbook|Dashboard|Panel|Query): {LINK.pattern}")
+"""A line that Incident Commander adds to a message only for its link."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +95,12 @@ class PushSender:
     contact: str
     services: Sequence[str]
 
+    @property
+    def contacts(self) -> tuple[str, ...]:
+        """The contacts to try in turn. A host name that looks public may still be private, such as `ic.corp`."""
+        looks_public = _PUBLIC_DOMAIN.fullmatch(self.contact.partition("@")[2])
+        return (self.contact, _PLACEHOLDER_CONTACT) if looks_public else (_PLACEHOLDER_CONTACT,)
+
 
 class PushChannel(Channel):
     """Sends messages to one device. Unlike other channels, it does not use Apprise.
@@ -129,15 +141,22 @@ class PushChannel(Channel):
             return "its subscription has expired; add the device again on the account page"
         if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
             return f"the push service answered {status}, and redirects are not followed"
-        if status in (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN):
-            return f"the push service answered {status}; check IC_PUBLIC_URL, or remove the device and add it again"
+        if status in _REFUSED:
+            return f"the push service answered {status}; check the server's clock, or add the device again"
         return failure
 
     def _post(self, message: Message) -> tuple[int, str]:
         """Return the response's status, or 0 if there was no response, and the reason for a failure."""
+        for contact in self._sender.contacts:
+            status, failure = self._post_as(contact, message)
+            if status not in _REFUSED:
+                break
+        return status, failure
+
+    def _post_as(self, contact: str, message: Message) -> tuple[int, str]:
         to, key, status = self._subscription, self._sender.key, 0
         keys = {"p256dh": to.p256dh, "auth": to.auth}
-        request = WebPush(key.private, key.public, self._sender.contact, TTL_SECONDS).get(
+        request = WebPush(key.private, key.public, contact, TTL_SECONDS).get(
             payload_of(message), WebPushSubscription.model_validate({"endpoint": to.endpoint, "keys": keys})
         )
         headers = {name: str(value) for name, value in request.headers.items()}
@@ -164,8 +183,8 @@ class PushChannel(Channel):
 
 
 def payload_of(message: Message) -> bytes:
-    """Return the JSON that the service worker shows. Links and commands are left out, because they cannot be used."""
-    lines = (line for line in message.body.splitlines() if not LINK.search(line) and not line.startswith(COMMAND))
+    """Return the JSON that the service worker shows."""
+    lines = (line for line in message.body.splitlines() if not _is_unusable(line, message))
     payload = {
         "title": _cut(message.subject, _TITLE_BYTES),
         "body": _cut("\n".join(filter(None, lines)), _BODY_BYTES),
@@ -174,6 +193,12 @@ def payload_of(message: Message) -> bytes:
         "urgent": message.urgent and not message.ending,
     }
     return json.dumps(payload, ensure_ascii=False).encode()
+
+
+def _is_unusable(line: str, message: Message) -> bool:
+    """Return whether a line is only a link or a command of ours, which cannot be used in a notification."""
+    is_own_page = message.link and line.startswith(message.link) and LINK.fullmatch(line)
+    return bool(is_own_page or _LINK_LINE.fullmatch(line) or line.startswith(COMMAND))
 
 
 def _cut(text: str, most_bytes: int) -> str:
