@@ -1,15 +1,26 @@
-"""Defines the options and the error handling that the benchmark commands share."""
+"""Defines the options, the output and the error handling that the benchmark commands share."""
 
-from collections.abc import Iterator
+import json
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Annotated
 
 import typer
 
+from .figures import Figure, figures_table
 from .reading import BadData
 
 Json = Annotated[bool, typer.Option("--json", help="Print the result as JSON.")]
 FirstSeed = Annotated[int, typer.Option(min=0, help="The first seed. Further seeds count up from it.")]
+Runs = Annotated[int, typer.Option(min=1, help="How many times to repeat each measurement that has a limit.")]
+
+
+def print_figures(figures: Sequence[Figure], as_json: bool) -> None:
+    """Print figures as a table or as one JSON object."""
+    if as_json:
+        typer.echo(json.dumps({"figures": [each.model_dump(mode="json") for each in figures]}, indent=2))
+    else:
+        typer.echo(figures_table(figures))
 
 
 @contextmanager

@@ -2,7 +2,6 @@
 
 import asyncio
 import contextlib
-import json
 import shutil
 import time
 from collections import Counter
@@ -10,12 +9,8 @@ from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from secrets import token_hex
-from typing import NamedTuple
-from urllib.parse import parse_qsl, urlsplit
-from uuid import uuid4
 
 import httpx
-from wsproto import ConnectionType, WSConnection, events
 
 from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId, JsonObject, ServiceName
@@ -25,6 +20,7 @@ from ..domain.settings import Settings
 from ..operating.keys import database_of
 from ..process import allow_many_connections
 from ..store import migrate
+from .browser_tab import Frame, Tab
 from .figures import Figure, figure
 from .ingest import ENDPOINT, alertmanager_body
 
@@ -33,9 +29,6 @@ _ALERTS, _APART_SECONDS, _LOST_AFTER_SECONDS = 20, 1.0, 30.0
 _APART_IN_DEMO_SECONDS = 2.25
 """The interval between alerts. It is chosen to spread the alerts over the 45 seconds of a demo."""
 _DEMO_FIXED, _LONGEST_DEMO_SECONDS = '"demo_rx_state_":{"state":"resolved"', 300.0
-_STATE = "reflex___state____state"
-_LIVE_STATE = "____live_state"
-_LOADED = '"loaded_rx_state_":true'
 
 
 def store_incidents(count: int, data_dir: Path) -> None:
@@ -71,9 +64,9 @@ async def viewer_figures(url: str, count: int) -> tuple[Figure, ...]:
     allow_many_connections()
     async with contextlib.AsyncExitStack() as stack:
         client = await stack.enter_async_context(httpx.AsyncClient(base_url=url, timeout=30))
-        viewers = [await stack.enter_async_context(_Viewer(url)) for _ in range(min(count, INTERACTING))]
+        viewers = [await stack.enter_async_context(Tab(url)) for _ in range(min(count, INTERACTING))]
         answers, _ = await asyncio.gather(_interactions(viewers), _alerts(client, (), _APART_SECONDS))
-        viewers += [await stack.enter_async_context(_Viewer(url)) for _ in range(count - len(viewers))]
+        viewers += [await stack.enter_async_context(Tab(url)) for _ in range(count - len(viewers))]
         viewers[-1].frames.clear()  # it came last, so the changes that it gets from now on are sent to all
         arrivals = await _during_a_demo(client, viewers)
         changes = list(viewers[-1].frames)
@@ -127,7 +120,7 @@ def _events_of(incident: Incident) -> list[NewEvent]:
     ]  # fmt: skip
 
 
-async def _during_a_demo(client: httpx.AsyncClient, viewers: Sequence["_Viewer"]) -> list[list[float]]:
+async def _during_a_demo(client: httpx.AsyncClient, viewers: Sequence[Tab]) -> list[list[float]]:
     """Run a demo to its end while alerts arrive, and return the delivery times from `_alerts`."""
     fixed = [viewer.arrival(_DEMO_FIXED) for viewer in viewers]
     (await client.post("/api/incidents/demo", json={"watch": True})).raise_for_status()
@@ -137,7 +130,7 @@ async def _during_a_demo(client: httpx.AsyncClient, viewers: Sequence["_Viewer"]
     return arrivals
 
 
-async def _settle(viewers: Sequence["_Viewer"], last: "_Frame") -> None:
+async def _settle(viewers: Sequence[Tab], last: Frame) -> None:
     """Wait until every viewer has received an update, or until the update counts as lost."""
     deadline = time.monotonic() + _LOST_AFTER_SECONDS
     for viewer in viewers:
@@ -145,7 +138,7 @@ async def _settle(viewers: Sequence["_Viewer"], last: "_Frame") -> None:
             await asyncio.sleep(0.05)
 
 
-def _spreads(changes: Sequence["_Frame"], viewers: Sequence["_Viewer"]) -> list[float]:
+def _spreads(changes: Sequence[Frame], viewers: Sequence[Tab]) -> list[float]:
     """Return, for each page update, the milliseconds between its arrival at the first viewer and at the last viewer.
 
     Updates that were sent more than once are left out.
@@ -158,7 +151,7 @@ def _spreads(changes: Sequence["_Frame"], viewers: Sequence["_Viewer"]) -> list[
     return [(max(each) - min(each)) * 1000 for each in times.values()]
 
 
-async def _interactions(viewers: Sequence["_Viewer"]) -> list[float]:
+async def _interactions(viewers: Sequence[Tab]) -> list[float]:
     """Time each viewer in turn as it searches, filters, turns a page or opens an incident, and goes back."""
     answers = []
     for n, viewer in enumerate(viewers):
@@ -175,7 +168,7 @@ async def _interactions(viewers: Sequence["_Viewer"]) -> list[float]:
     return answers
 
 
-async def _alerts(client: httpx.AsyncClient, viewers: Sequence["_Viewer"], apart_seconds: float) -> list[list[float]]:
+async def _alerts(client: httpx.AsyncClient, viewers: Sequence[Tab], apart_seconds: float) -> list[list[float]]:
     """Open incidents at a fixed rate, and measure how fast they reach the viewers.
 
     Return the delay in milliseconds for each incident and each viewer that received it.
@@ -192,70 +185,3 @@ async def _alerts(client: httpx.AsyncClient, viewers: Sequence["_Viewer"], apart
         return [(each.result() - answered) * 1000 for each in waiting if each.done()]
 
     return await asyncio.gather(*map(post, range(_ALERTS)))
-
-
-class _Frame(NamedTuple):
-    digest: int
-    size: int
-    at: float
-
-
-class _Viewer:
-    """A simulated browser tab on /ops. It consists of a WebSocket that carries Reflex's events in Socket.IO packets."""
-
-    def __init__(self, url: str) -> None:
-        self.frames: list[_Frame] = []
-        self._url = urlsplit(url)
-        self._socket = WSConnection(ConnectionType.CLIENT)
-        self._awaited: dict[str, asyncio.Future[float]] = {}
-
-    async def __aenter__(self) -> "_Viewer":
-        reader, self._writer = await asyncio.open_connection(self._url.hostname, self._url.port)
-        self._send(events.Request(self._url.netloc, f"/_event/?EIO=4&transport=websocket&token={uuid4()}"))
-        self._reading = asyncio.create_task(self._read(reader))
-        await asyncio.wait_for(self.arrival(_LOADED), _LOST_AFTER_SECONDS)
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        self._reading.cancel()
-        self._writer.close()
-
-    def arrival(self, text: str) -> asyncio.Future[float]:
-        """Return a future for the arrival time of the next message that contains this text."""
-        return self._awaited.setdefault(text, asyncio.get_running_loop().create_future())
-
-    async def go(self, address: str) -> float:
-        """Follow a link, and return the time at which its page arrived."""
-        event = _event("reflex___state____on_load_internal_state.on_load_internal", address)
-        self._send(events.TextMessage(f"42/_event,{json.dumps(['event', event])}"))
-        return await asyncio.wait_for(self.arrival(_LOADED), _LOST_AFTER_SECONDS)
-
-    def _send(self, event: events.Event) -> None:
-        self._writer.write(self._socket.send(event))
-
-    async def _read(self, reader: asyncio.StreamReader) -> None:
-        message = ""
-        while received := await reader.read(2**16):
-            self._socket.receive_data(received)
-            for event in self._socket.events():
-                if isinstance(event, events.TextMessage):
-                    message += event.data
-                    if event.message_finished:
-                        self._handle(message)
-                        message = ""
-
-    def _handle(self, message: str) -> None:
-        if _LIVE_STATE in message and _LOADED not in message:
-            self.frames.append(_Frame(hash(message), len(message.encode()), time.perf_counter()))
-        elif message.startswith("0"):
-            self._send(events.TextMessage(f"40/_event,{json.dumps({'event': _event('hydrate_and_load', '/ops')})}"))
-        elif message == "2":
-            self._send(events.TextMessage("3"))
-        for text in [text for text in self._awaited if text in message]:
-            self._awaited.pop(text).set_result(time.perf_counter())
-
-
-def _event(name: str, address: str) -> dict[str, object]:
-    path, _, query = address.partition("?")
-    router = {"pathname": path, "query": dict(parse_qsl(query)), "asPath": address}
-    return {"name": f"{_STATE}.{name}", "payload": {}, "router_data": router}

@@ -1,0 +1,182 @@
+"""Defines the benchmark commands that measure a running server."""
+
+import asyncio
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from ..figures import Figure
+from ..options import Json, Runs, print_figures
+from ..process_group import ProcessGroup
+
+Server = Annotated[
+    str | None, typer.Option(help="The URL of a running server. By default, a temporary one is started.")
+]
+PostgreSql = Annotated[
+    bool, typer.Option("--postgresql", help="Start the servers with a temporary PostgreSQL instead of SQLite.")
+]
+
+
+def ingest(
+    server: Server = None,
+    postgresql: PostgreSql = False,
+    as_json: Json = False,
+) -> None:
+    """Measure how fast the server accepts alerts from 1, 20 and 200 services, and during an alert storm.
+
+    Debian's Alertmanager is measured too, if it is installed. The test alerts are stored on the server.
+    """
+    from ..alertmanager import alertmanager
+    from ..chaos.servers import NotInstalled
+    from ..ingest import ingest_figures
+    from ..storms import HEADLINE_LOADS, peer_rates, rate_of_services, services_figures, storm_figures
+
+    if server is not None and postgresql:
+        raise typer.BadParameter("a running server has its own database; leave out --server", param_hint="--postgresql")
+
+    def of_services(services: int, size: int) -> tuple[Figure, ...]:
+        with alertmanager() as peer:
+            rate = asyncio.run(rate_of_services(peer, services, size)) if peer else None
+        with _running(server, postgresql=postgresql) as (url, _):
+            return asyncio.run(services_figures(url, services, rate, size))
+
+    # It is stopped first: half a minute after its alerts it uses a whole core to group them.
+    with alertmanager() as peer:
+        theirs = asyncio.run(peer_rates(peer)) if peer else {}
+
+    async def measure(url: str, group: ProcessGroup | None) -> tuple[Figure, ...]:
+        storm = await storm_figures(url, theirs, group)
+        # Last: the incidents that it opens are investigated again and again while their alerts fire.
+        return (*await ingest_figures(url, singles=200, incidents=20), *storm)
+
+    try:
+        with _running(server, postgresql=postgresql) as (url, group):
+            figures = asyncio.run(measure(url, group))
+    except NotInstalled as error:
+        raise typer.BadParameter(f"PostgreSQL was not found; {error}", param_hint="--postgresql") from error
+    print_figures([*(each for load in HEADLINE_LOADS for each in of_services(*load)), *figures], as_json)
+
+
+def paging(postgresql: PostgreSql = False, as_json: Json = False) -> None:
+    """Measure the delay of critical pages under load, the database's growth, and the cost of a very large request."""
+    from ..chaos.servers import NotInstalled
+    from ..paging import paging_figures
+
+    try:
+        print_figures(paging_figures(postgresql=postgresql), as_json)
+    except NotInstalled as error:
+        raise typer.BadParameter(f"PostgreSQL was not found; {error}", param_hint="--postgresql") from error
+
+
+def pauses(
+    people: Annotated[int, typer.Option(min=4, max=10_000, help="How many people the routes have.")] = 1000,
+    schedules: Annotated[int, typer.Option(min=1, max=5000, help="How many schedules the routes have.")] = 500,
+    risks: Annotated[int, typer.Option(min=0, max=100_000, help="How many risks are stored.")] = 10_000,
+    only: Annotated[
+        list[str] | None,
+        typer.Option(help="A part to run: risks, idle, on-call, editor or file. Can be repeated."),
+    ] = None,
+    as_json: Json = False,
+) -> None:
+    """Measure for how long each request delays paging, with many people, schedules and risks."""
+    from ..pauses.large_team import LargeTeam
+    from ..pauses.run import PARTS, pause_figures
+
+    if unknown := set(only or ()).difference(PARTS):
+        raise typer.BadParameter(f"{', '.join(unknown)} is not one of {', '.join(PARTS)}", param_hint="--only")
+    figures = []
+    for each in pause_figures(LargeTeam(people, schedules, risks), only or PARTS):
+        figures.append(each)
+        typer.echo(f"{each.name}: {each.measured:.0f} ms; {each.detail}", err=True)
+    print_figures(figures, as_json)
+
+
+def investigations(
+    incidents: Annotated[int, typer.Option(min=8, max=5000, help="How many incidents to open for each worker.")] = 32,
+    kill_leader: Annotated[bool, typer.Option("--kill-leader", help="Kill the leader instead of a follower.")] = False,
+    as_json: Json = False,
+) -> None:
+    """Measure the investigations a minute of one and of three workers on PostgreSQL, and kill one of the three."""
+    from ..chaos.servers import NotInstalled
+    from ..investigations import investigation_figures
+
+    try:
+        print_figures(investigation_figures(incidents, kill_leader=kill_leader), as_json)
+    except NotInstalled as error:
+        raise typer.BadParameter(f"A program was not found; {error}") from error
+
+
+def doors(server: Server = None, as_json: Json = False) -> None:
+    """Measure how fast each alert endpoint stores and answers an alert. The test alerts are stored on the server."""
+    from ..endpoints import endpoint_figures
+
+    with _running(server) as (url, _):
+        figures = asyncio.run(endpoint_figures(url, alerts=100))
+    print_figures(figures, as_json)
+
+
+def start(runs: Runs = 5, as_json: Json = False) -> None:
+    """Measure how long scripts/up takes to serve the pages on the first and second start in a fresh clone."""
+    from ..start import start_figures
+
+    print_figures(start_figures(runs), as_json)
+
+
+def viewers(
+    viewers: Annotated[int, typer.Option(min=1, max=10_000, help="How many dashboards are open.")] = 1000,
+    incidents: Annotated[int, typer.Option(min=100, max=200_000, help="How many incidents are stored.")] = 10_000,
+    as_json: Json = False,
+) -> None:
+    """Measure how fast the Operations page loads, responds and updates with many incidents and viewers."""
+    from ..served import served
+    from ..viewers import opening_figure, store_incidents, viewer_figures
+
+    with served(lambda data_dir: store_incidents(incidents, data_dir)) as product:
+        figures = [*asyncio.run(viewer_figures(product.url, viewers)), opening_figure(product.url)]
+    print_figures(figures, as_json)
+
+
+def chaos(
+    only: Annotated[list[str] | None, typer.Option(help="Inject only this fault. Can be repeated.")] = None,
+    short: Annotated[
+        bool, typer.Option("--short", help="Run shorter tests that serve no web pages and run no action.")
+    ] = False,
+    previous: Annotated[
+        Path | None, typer.Option(exists=True, file_okay=False, help="A checkout of the version to upgrade from.")
+    ] = None,
+    as_json: Json = False,
+) -> None:
+    """Inject faults into temporary installations. Exits with 1 if work is lost or repeated, or a test is skipped."""
+    from ..chaos.faults import FAULTS
+    from ..chaos.trial import Report, report_table, trial
+
+    if unknown := set(only or ()) - FAULTS.keys():
+        raise typer.BadParameter(f"{', '.join(unknown)} is not one of {', '.join(FAULTS)}", param_hint="--only")
+    results = tuple(trial(name, short=short, previous=previous) for name in only or FAULTS)
+    report = Report(passed=all(each.passed for each in results), faults=results)
+    typer.echo(report.model_dump_json(indent=2) if as_json else report_table(report))
+    raise typer.Exit(0 if report.passed else 1)
+
+
+def speed(runs: Runs = 5, as_json: Json = False) -> None:
+    """Measure memory use, event loop lag, and the speed of alert intake, pages, plans and scenarios."""
+    from ..served import served
+    from ..speed import idle_memory, practice_figures, served_figures
+
+    with served() as product:
+        figures = [idle_memory(product), *asyncio.run(served_figures(product, runs))]
+    figures += asyncio.run(practice_figures(runs))
+    print_figures(figures, as_json)
+
+
+def _running(server: str | None, *, postgresql: bool = False) -> Iterator[tuple[str, ProcessGroup | None]]:
+    """Yield the URL and processes of the server to measure. If no server is given, start a temporary one."""
+    if server is not None:
+        yield server.rstrip("/"), None
+        return
+    from ..served import served
+
+    with served(postgresql=postgresql) as product:
+        yield product.url, product.group
