@@ -88,7 +88,7 @@ def build_operations(
         usage=usage_of(settings, database),
         personal_channels=PersonalChannels(database, routing, settings),
         notifications=notifications,
-        overrides=Overrides(database, routing.on_call),
+        overrides=Overrides(database, routing),
         risks=risks,
         setup=Setup(
             changes, connections, environments.connect, response.intake, manual, notifications, base.catalogue, model

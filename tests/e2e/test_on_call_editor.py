@@ -110,7 +110,11 @@ def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
     save(page)
     press(page, "Edit").get_by_label("People in order").fill("ben, ana")
     press(page, "Preview", "Back")
-    save(page)
+    expect(press(page, "Preview")).to_contain_text("ben would be on call for shop immediately, instead of ana.")
+    expect(dialog.locator("[data-shift-changes]")).to_contain_text("shop: ben instead of ana")
+    assert axe(page) == []
+    dialog.get_by_label("Save it anyway").check()
+    press(page, "Save")
     expect(page.locator("[data-turn] strong")).to_have_text(["ben", "ana"])
     page.locator(".shift-bars button").first.click()
     dialog.get_by_label("Who is on call instead").select_option("ana")
@@ -132,7 +136,8 @@ def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
     theirs["routes"]["routes"][0]["then"] = ["ana"]
     server.act("PUT", ROUTES, {key: theirs[key] for key in ("revision", "routes")}).raise_for_status()
     expect(press(page, "Preview")).to_contain_text("Somebody else has changed the routes")
-    press(page, "Remove", "Save")
+    expect(press(page, "Remove")).to_contain_text("Removed: route 1")
+    press(page, "Save")
     expect(page.locator("#routes [data-route]")).to_have_count(1)
     with page.expect_download() as download:
         page.get_by_role("link", name="Export").click()

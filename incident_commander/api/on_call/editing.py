@@ -2,17 +2,20 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 
 from fastapi import APIRouter, Request, Response
 from pydantic import Field
 
 from ...domain.base import JsonObject, Value
 from ...onboarding.routes_editor import Outdated, Preview, ReadOnly, Routes, RoutesEditor, Unconfirmed, imported
+from ...paging.on_call.threads import computed
 from ...paging.routes.documents import without_urls
 from ...paging.routes.routing_file import RoutingError
 from ..body import M, body_of, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
+from .answers import answer
 
 PATH = "/api/on-call/routes"
 _CONFLICT = "The revision is outdated, the change needs a confirmation, or a routes file takes precedence."
@@ -49,33 +52,54 @@ def editing_router(editor: RoutesEditor) -> APIRouter:
     """Create the routes under `/api/on-call/routes`."""
     router = APIRouter(tags=["on call"], responses=GUARDED | {409: {"model": Problem, "description": _CONFLICT}})
 
-    @router.get(PATH, summary="The people, schedules and routes, with placeholders for URLs")
-    async def current(_: Acting) -> Routes:
-        return await editor.current()
+    @router.get(PATH, summary="The people, schedules and routes, with placeholders for URLs", response_model=Routes)
+    async def current(_: Acting) -> Response:
+        return await answer(await editor.current())
 
-    @router.put(PATH, summary="Replace the people, schedules and routes", openapi_extra=body_of(RoutesAsked))
-    async def replace(request: Request, operator: Acting) -> Routes:
+    @router.put(
+        PATH,
+        summary="Replace the people, schedules and routes",
+        response_model=Routes,
+        openapi_extra=body_of(RoutesAsked),
+    )
+    async def replace(request: Request, operator: Acting) -> Response:
         asked = await _read(RoutesAsked, request)
         with _refusals():
-            return await editor.replace(operator.name, asked.revision, asked.routes, confirm=asked.confirm)
+            return await answer(
+                await editor.replace(operator.name, asked.revision, asked.routes, confirm=asked.confirm)
+            )
 
-    @router.post(f"{PATH}/preview", summary="Show who would be paged", openapi_extra=body_of(PreviewAsked))
-    async def preview(request: Request, _: Acting) -> Preview:
+    @router.post(
+        f"{PATH}/preview",
+        summary="Show who would be paged",
+        response_model=Preview,
+        openapi_extra=body_of(PreviewAsked),
+    )
+    async def preview(request: Request, _: Acting) -> Response:
         asked = await _read(PreviewAsked, request)
         with _refusals():
-            return await editor.preview(asked.routes if asked.toml is None else imported(asked.toml), asked.labels)
+            document = asked.routes if asked.toml is None else await computed(partial(imported, asked.toml))
+            return await answer((await editor.review(document, asked.labels)).preview())
 
-    @router.post(f"{PATH}/undo", summary="Undo the last change to the routes", openapi_extra=body_of(ChangeAsked))
-    async def undo(request: Request, operator: Acting) -> Routes:
+    @router.post(
+        f"{PATH}/undo",
+        summary="Undo the last change to the routes",
+        response_model=Routes,
+        openapi_extra=body_of(ChangeAsked),
+    )
+    async def undo(request: Request, operator: Acting) -> Response:
         asked = await _read(ChangeAsked, request)
         with _refusals():
-            return await editor.undo(operator.name, asked.revision, confirm=asked.confirm)
+            return await answer(await editor.undo(operator.name, asked.revision, confirm=asked.confirm))
 
-    @router.post(f"{PATH}/import", summary="Import a routes file", openapi_extra=body_of(ImportAsked))
-    async def import_file(request: Request, operator: Acting) -> Routes:
+    @router.post(
+        f"{PATH}/import", summary="Import a routes file", response_model=Routes, openapi_extra=body_of(ImportAsked)
+    )
+    async def import_file(request: Request, operator: Acting) -> Response:
         asked = await _read(ImportAsked, request)
         with _refusals():
-            return await editor.replace(operator.name, asked.revision, imported(asked.toml), confirm=asked.confirm)
+            document = await computed(partial(imported, asked.toml))
+            return await answer(await editor.replace(operator.name, asked.revision, document, confirm=asked.confirm))
 
     @router.get(f"{PATH}/export", summary="Export a routes file, with placeholders for URLs", response_class=Response)
     async def export(_: Acting) -> Response:

@@ -4,8 +4,7 @@ from typing import Annotated
 
 from fastapi import APIRouter, Path, Request
 
-from ...domain.override import Override
-from ...paging.on_call.overrides import BadOverride, OverrideAsked, Overrides, UnknownOverride
+from ...paging.on_call.overrides import BadOverride, OverrideAsked, OverrideChanged, Overrides, UnknownOverride
 from ..body import body_of, read_as
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
@@ -18,7 +17,7 @@ def overrides_router(overrides: Overrides) -> APIRouter:
     @router.post(
         "/api/on-call/overrides", summary="Put a person on call for some time", openapi_extra=body_of(OverrideAsked)
     )
-    async def add_override(request: Request, operator: Acting) -> Override:
+    async def add_override(request: Request, operator: Acting) -> OverrideChanged:
         try:
             return await overrides.add(operator.name, await read_as(OverrideAsked, request))
         except BadOverride as error:
@@ -29,7 +28,7 @@ def overrides_router(overrides: Overrides) -> APIRouter:
         summary="Remove an override",
         responses={404: {"model": Problem, "description": "There is no such override, or it has ended."}},
     )
-    async def remove_override(override_id: Annotated[str, Path(max_length=64)], operator: Acting) -> Override:
+    async def remove_override(override_id: Annotated[str, Path(max_length=64)], operator: Acting) -> OverrideChanged:
         try:
             return await overrides.remove(operator.name, override_id)
         except UnknownOverride as error:

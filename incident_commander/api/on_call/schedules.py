@@ -1,20 +1,25 @@
 """Routes that return the on-call schedules in JSON and calendar formats."""
 
+from functools import partial
 from typing import Annotated
 
 from fastapi import APIRouter, Query, Response
 
 from ...domain.base import utc_now
 from ...paging.on_call.subscriptions import opens, reset_subscriptions
+from ...paging.on_call.threads import computed
 from ...paging.service import Notifications
 from ...store import Database
 from ...views.on_call.export import calendar_of
-from ...views.on_call.overview import SUBSCRIPTION_PATH, OnCallOverview, overview
+from ...views.on_call.overview import MAX_LISTED, SUBSCRIPTION_PATH, OnCallOverview, overview
 from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
+from .answers import answer
 
 _Schedule = Annotated[str, Query(max_length=300, description="Only the shifts of this schedule")]
 _Person = Annotated[str, Query(max_length=300, description="Only the shifts of this person")]
+_Offset = Annotated[int, Query(ge=0, description="How many schedules, people and shared channels to skip")]
+_Limit = Annotated[int, Query(ge=1, le=MAX_LISTED, description="How many of each to return")]
 _CALENDAR: dict[int | str, dict[str, object]] = {
     200: {"content": {"text/calendar": {}}},
     404: {"model": Problem, "description": "There is no such schedule or person."},
@@ -28,9 +33,11 @@ def schedules_router(database: Database, notifications: Notifications, server: s
     """
     router = APIRouter(tags=["on call"], responses=GUARDED)
 
-    @router.get("/api/on-call", summary="Who is on call now, next and in the coming week")
-    async def on_call() -> OnCallOverview:
-        return await overview(database, notifications, server, utc_now())
+    @router.get(
+        "/api/on-call", summary="Who is on call now, next and in the coming week", response_model=OnCallOverview
+    )
+    async def on_call(offset: _Offset = 0, limit: _Limit = MAX_LISTED) -> Response:
+        return await answer(await overview(database, notifications, server, utc_now(), slice(offset, offset + limit)))
 
     @router.get(
         "/api/on-call/calendar.ics", summary="Shifts as iCalendar", response_class=Response, responses=_CALENDAR
@@ -43,7 +50,8 @@ def schedules_router(database: Database, notifications: Notifications, server: s
             if name and name not in names:
                 raise Refused(404, field, name, f"there is no such {field}", "GET /api/on-call lists them")
         headers = {"Cache-Control": "no-store", "Content-Disposition": 'attachment; filename="on-call.ics"'}
-        return Response(calendar_of(known, schedule, person, utc_now()), headers=headers, media_type="text/calendar")
+        written = await computed(partial(calendar_of, known.snapshot(), schedule, person, utc_now()))
+        return Response(written, headers=headers, media_type="text/calendar")
 
     @router.get(
         SUBSCRIPTION_PATH,

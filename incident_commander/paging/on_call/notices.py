@@ -18,6 +18,7 @@ from ..schedules.model import LONGEST_TURN
 from ..schedules.wording import people_text, time_text
 from ..service import Notifications
 from .roster import WEEK, OnCall
+from .shift_notices import send_shift_notices
 
 LOOK_SECONDS = 5.0
 WARN_EVERY = timedelta(days=1)
@@ -41,7 +42,8 @@ class _Notice(NamedTuple):
 
 
 async def send_notices(database: Database, notifications: Notifications, now: datetime | None = None) -> None:
-    """Queue the notices that are due. Each person gets at most one message."""
+    """Queue the notices that are due. Each person gets at most one message about handovers and gaps."""
+    await send_shift_notices(database, notifications)
     on_call, now = notifications.routing.on_call, now or utc_now()
     if on_call is None:
         return
@@ -63,11 +65,18 @@ async def send_notices(database: Database, notifications: Notifications, now: da
                 notices += _handover(on_call, name, old.people, new.people, own, now)
             if new.warned_at != old.warned_at:
                 notices.append(_gap_warning(on_call, name, now))
-        for person in tuple(on_call.people):
-            if mine := [notice for notice in notices if person in notice.people]:
-                body = "\n\n".join((*(notice.body for notice in mine), f"{notifications.page}/on-call"))
-                await notifications.tell(unit, [person], "; ".join(notice.subject for notice in mine), body)
+        for person, mine in _by_person(notices).items():
+            body = "\n\n".join((*(notice.body for notice in mine), f"{notifications.page}/on-call"))
+            await notifications.tell(unit, [person], "; ".join(notice.subject for notice in mine), body)
         await unit.values.put(_NAME, {name: each.model_dump(mode="json") for name, each in after.items()})
+
+
+def _by_person(notices: Sequence[_Notice]) -> dict[str, list[_Notice]]:
+    found: dict[str, list[_Notice]] = {}
+    for notice in notices:
+        for person in notice.people:
+            found.setdefault(person, []).append(notice)
+    return found
 
 
 async def _announced(unit: Unit) -> dict[str, _Announced]:
@@ -91,7 +100,7 @@ def _due(on_call: OnCall, before: Mapping[str, _Announced], now: datetime) -> di
 
 def _pages(notifications: Notifications, schedule: str, alerts: Sequence[RouteCriteria], now: datetime) -> bool:
     """Return whether any of an incident's alerts has a route that uses the given schedule."""
-    routes = (notifications.routing.route_for(each, now) for each in alerts)
+    routes = (route for each in alerts for route in notifications.routing.routes_for(each, now))
     return any(schedule in (*route.notify, *route.then) for route in routes)
 
 
@@ -99,9 +108,8 @@ def _handover(
     on_call: OnCall, name: str, old: Sequence[str], new: Sequence[str], incidents: Sequence[Incident], now: datetime
 ) -> Iterator[_Notice]:
     incoming, outgoing = [each for each in new if each not in old], [each for each in old if each not in new]
-    turns = on_call.turns(name, now, now + LONGEST_TURN) if incoming else ()
     for person in incoming:
-        end = next((turn.start for turn in turns if person not in turn.people), None)
+        end = _end_of_shift(on_call, name, person, now)
         until = f" until {time_text(end, on_call.zone(name))}" if end else ""
         relieved = f" You take over from {people_text(outgoing)}." if outgoing else ""
         body = f"You are on call for {name}{until}.{relieved}\n{_incidents_text(incidents)}"
@@ -110,6 +118,15 @@ def _handover(
         successors = f"{people_text(new)} {'are' if len(new) > 1 else 'is'} on call now"
         body = f"Your shift for {name} has ended, and {successors}.\n{_incidents_text(incidents)}"
         yield _Notice(outgoing, f"You are no longer on call for {name}", body)
+
+
+def _end_of_shift(on_call: OnCall, name: str, person: str, now: datetime) -> datetime | None:
+    """Return when a person goes off call, or None if that is more than a year away."""
+    for ahead in (WEEK + WEEK, LONGEST_TURN):  # most shifts end soon, and a year of turns takes long to compute
+        turns = on_call.turns(name, now, now + ahead)
+        if end := next((turn.start for turn in turns if person not in turn.people), None):
+            return end
+    return None
 
 
 def _incidents_text(incidents: Sequence[Incident]) -> str:

@@ -2,8 +2,10 @@
 
 import asyncio
 import secrets
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Sequence
 from datetime import datetime, timedelta
+
+from pydantic import Field
 
 from ...access.form_fields import Ahead, Line, Name
 from ...domain.base import JsonObject, UtcDatetime, Value, utc_now
@@ -12,9 +14,14 @@ from ...domain.override import Override
 from ...domain.texts.toml_text import nearest
 from ...store import Database, Unit
 from ...store.manual_changes import append
+from ..routes.routing import Routing
 from ..schedules.shifts import AHEAD
 from ..schedules.wording import people_text
+from .changes import Comparison, require_confirmation
+from .outlook import snapshot
 from .roster import OnCall
+from .shift_notices import shift_notices, store_shift_notices
+from .threads import computed
 
 MOST_OVERRIDES = 500
 """The maximum number of current and future overrides, across all schedules."""
@@ -41,6 +48,12 @@ class OverrideAsked(Value):
     reason: Line = ""
 
 
+class OverrideChanged(Override):
+    """An override that was added or removed. `warnings` lists the effects that may be unintended."""
+
+    warnings: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
+
+
 class BadOverride(ValueError):
     """An override cannot be added. `field` identifies the invalid part of the request."""
 
@@ -62,13 +75,13 @@ async def load_overrides(database: Database, on_call: OnCall) -> None:
 class Overrides:
     """Manages the on-call overrides that this process uses.
 
-    Args:
-        on_call: None if there is no routes file.
+    The methods that change them take `confirmed`, the warnings that a person has accepted, and raise Unconfirmed if
+    there are others. If it is None, they make the change and return the warnings.
     """
 
-    def __init__(self, database: Database, on_call: OnCall | None) -> None:
+    def __init__(self, database: Database, routing: Routing) -> None:
         self._database = database
-        self._on_call = on_call
+        self._routing, self._on_call = routing, routing.on_call
         self._loading = asyncio.Lock()  # so that a slow read cannot replace the result of a later one
 
     async def load(self) -> None:
@@ -77,7 +90,7 @@ class Overrides:
             async with self._loading:
                 await load_overrides(self._database, self._on_call)
 
-    async def add(self, by: str, asked: OverrideAsked) -> Override:
+    async def add(self, by: str, asked: OverrideAsked, confirmed: Collection[str] | None = None) -> OverrideChanged:
         """Store an override and record it in the ledger. A start time in the past is treated as the current time.
 
         Raises:
@@ -101,31 +114,79 @@ class Overrides:
         if override.starts_at >= override.ends_at:
             problem = "the override must end after it starts"
             raise BadOverride("starts_at", override.starts_at.isoformat(), problem, "choose a later end")
-        if override.replaces:
-            await self.load()  # another worker may just have put that person on call
-            _check_replaced(self._on_call, override, now)
+        await self.load()  # another worker may just have changed who is on call
+        before = snapshot(self._routing)
+        warnings, notices = await computed(lambda: _effects_of_adding(before, override, now))
+        require_confirmation(warnings, confirmed)
         async with self._database.write(urgent=True) as unit:
             others = await _stored(unit)
             if sum(each.ends_at > now for each in others) >= MOST_OVERRIDES:
                 problem = f"there are {MOST_OVERRIDES} overrides, which is the limit"
                 raise BadOverride("request", "", problem, "remove one first")
             await _store(unit, [*others, override], now)
+            await store_shift_notices(unit, notices)
             await append(unit, INSTALLATION, "override.set", by, _document(override))
         await self.load()
-        return override
+        return OverrideChanged(**dict(override), warnings=tuple(warnings))
 
-    async def remove(self, by: str, override_id: str) -> Override:
+    async def remove(self, by: str, override_id: str, confirmed: Collection[str] | None = None) -> OverrideChanged:
         """Remove a current or future override, and record the removal in the ledger. Raises UnknownOverride."""
         now = utc_now()
+        await self.load()
+        async with self._database.read(urgent=True) as unit:
+            removed = _current(await _stored(unit), override_id, now)
+        before = snapshot(self._routing)
+        warnings, notices = await computed(lambda: _effects_of_removing(before, removed, by, now))
+        require_confirmation(warnings, confirmed)
         async with self._database.write(urgent=True) as unit:
-            known = {each.id: each for each in await _stored(unit)}
-            removed = known.pop(override_id, None)
-            if removed is None or removed.ends_at <= now:
-                raise UnknownOverride(f"there is no override {override_id[:40]!r}, or it has ended")
-            await _store(unit, known.values(), now)
+            stored = await _stored(unit)
+            stored.remove(_current(stored, override_id, now))
+            await _store(unit, stored, now)
+            await store_shift_notices(unit, notices)
             await append(unit, INSTALLATION, "override.removed", by, _document(removed))
         await self.load()
-        return removed
+        return OverrideChanged(**dict(removed), warnings=tuple(warnings))
+
+
+def _effects_of_adding(before: Routing, override: Override, now: datetime) -> tuple[list[str], dict[str, str]]:
+    """Return the warnings and the notices. That the override changes its own shifts is what was asked for."""
+    if before.on_call is None or override.schedule not in before.on_call.schedules:
+        raise BadOverride("schedule", override.schedule, "the schedule was just removed", "choose another one")
+    if override.replaces:
+        _check_replaced(before.on_call, override, now)
+    comparison = Comparison.of(before, _with(before, [*before.on_call.overrides, override]), now, override)
+    warnings = [*comparison.lost_backups(), *comparison.voided_overrides()]
+    rotation = before.on_call.schedules[override.schedule].backup_of
+    if rotation and any(override.person in turn.people for turn in comparison.after.turns(rotation)):
+        warnings.append(f"The override does not apply while {override.person} is on call for {rotation}.")
+    cause = f"{override.by} added an override{': ' + override.reason if override.reason else '.'}"
+    notices = shift_notices(cause, comparison.shifts, now)
+    notices.setdefault(override.person, f"{override.by} added an override: {override.summary}")
+    return warnings, notices
+
+
+def _effects_of_removing(
+    before: Routing, override: Override, by: str, now: datetime
+) -> tuple[list[str], dict[str, str]]:
+    if before.on_call is None:
+        return [], {}
+    remaining = [each for each in before.on_call.overrides if each.id != override.id]
+    comparison = Comparison.of(before, _with(before, remaining), now, override)
+    return comparison.warnings(), shift_notices(f"{by} removed an override.", comparison.shifts, now)
+
+
+def _with(routing: Routing, overrides: Sequence[Override]) -> Routing:
+    other = snapshot(routing)
+    if other.on_call is not None:
+        other.on_call.set_overrides(overrides)
+    return other
+
+
+def _current(overrides: Iterable[Override], override_id: str, now: datetime) -> Override:
+    found = next((each for each in overrides if each.id == override_id and each.ends_at > now), None)
+    if found is None:
+        raise UnknownOverride(f"there is no override {override_id[:40]!r}, or it has ended")
+    return found
 
 
 def _check_replaced(on_call: OnCall, override: Override, now: datetime) -> None:
@@ -134,9 +195,8 @@ def _check_replaced(on_call: OnCall, override: Override, now: datetime) -> None:
         raise BadOverride("replaces", override.replaces, "a person cannot replace themselves", "choose somebody else")
     turns = on_call.turns(override.schedule, override.starts_at, override.ends_at)
     scheduled = tuple(dict.fromkeys(person for turn in turns for person in turn.people))
-    if override.replaces not in scheduled and (
-        on_call.schedules[override.schedule].layers or override.ends_at < now + AHEAD
-    ):
+    is_known = not on_call.schedules[override.schedule].is_external or override.ends_at < now + AHEAD
+    if override.replaces not in scheduled and is_known:
         problem = f"{override.replaces} is not on call in that period, which is covered by {people_text(scheduled)}"
         raise BadOverride("replaces", override.replaces, problem, "change the period or the person to replace")
 

@@ -4,9 +4,10 @@ Calendars are read every few minutes. If a calendar cannot be read, its last val
 """
 
 import asyncio
+import copy
 import logging
 from bisect import bisect_right
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
@@ -15,13 +16,14 @@ from pydantic import SecretStr
 
 from ...domain.override import Override
 from ..routes.routing_file import Person
+from ..schedules.backup import Absence, backup_covers, while_not_on_call
 from ..schedules.copies import load_copy, source_of, store_copy
 from ..schedules.matching import Matched, matched
 from ..schedules.mistakes import people_without_shifts
 from ..schedules.model import LONGEST_TURN, Schedule
 from ..schedules.rotation import rotation_covers
 from ..schedules.shifts import AHEAD, BEHIND, CalendarShifts, CalendarUnreadable
-from ..schedules.turns import Cover, Turn, turns_of
+from ..schedules.turns import Cover, Turn, turns_of, turns_within
 from ..schedules.wording import gaps_text
 from .calendars import read_ical, read_pagerduty
 
@@ -31,6 +33,8 @@ WEEK = timedelta(days=7)
 MOST_PROBLEMS = 10
 """The maximum number of problems with events to list for one calendar. Further problems are only counted."""
 
+_CACHED = timedelta(days=14)
+"""How far ahead a schedule's turns are remembered. It is longer than WEEK, so that looking for gaps computes none."""
 _OVERRIDE_RANK = 2
 """The rank of a manual override. Where shifts overlap, the highest rank takes precedence.
 
@@ -72,22 +76,40 @@ class OnCall:
         self._tried: set[str] = set()
         self._matched: dict[str, Matched] = {}
         self._turns: dict[str, tuple[Turn, ...]] = {}
+        self._places = {person: place for place, person in enumerate(people)}
+        self._aliases = {person: known.names for person, known in people.items()}
+        self._override_covers: dict[str, list[Cover]] = {}
+        self._prepared: OnCall | None = None
 
-    async def prepare(self, schedules: Mapping[str, Schedule]) -> None:
-        """Download the calendars of new or changed schedules, so that copies exist before `configure` is called."""
-        new = {name: each for name, each in schedules.items() if self.schedules.get(name) != each}
-        await OnCall(new, self.people, self._folder, *self._pagerduty).refresh()
+    async def prepare(self, schedules: Mapping[str, Schedule], people: Mapping[str, Person] | None = None) -> None:
+        """Download new calendars and compute new turns in a thread, so that `configure` can switch to them at once."""
+        prepared = self.snapshot()
+        await asyncio.to_thread(prepared.configure, schedules, self.people if people is None else people)
+        new = {name: each for name, each in schedules.items() if each.is_external and self.schedules.get(name) != each}
+        await asyncio.gather(*(prepared._refresh(name, each) for name, each in new.items()))
+        now = datetime.now(UTC)
+        await asyncio.to_thread(lambda: [prepared.problems(name, now) for name in schedules])
+        self._prepared = prepared
 
     def configure(self, schedules: Mapping[str, Schedule], people: Mapping[str, Person]) -> None:
         """Replace the schedules and the people. Call `refresh` afterwards to read new calendars."""
-        before = {name: source_of(schedule) for name, schedule in self.schedules.items()}
-        same = {name for name, schedule in schedules.items() if before.get(name) == source_of(schedule)}
+        known = self._prepared if self._prepared and self._prepared.people is people else self.snapshot()
+        before = {name: source_of(each) for name, each in self.schedules.items() if each.is_external}
+        same = {name for name, source in before.items() if name in schedules and source_of(schedules[name]) == source}
         self._readings = {name: reading for name, reading in self._readings.items() if name in same}
         self.troubles = {name: why for name, why in self.troubles.items() if name in same}
         self._tried &= same
-        self.schedules, self.people = schedules, people
-        self._matched.clear()
-        self._changed()
+        self.schedules, self.people, self._prepared = schedules, people, None
+        self._places = {person: place for place, person in enumerate(people)}
+        self._aliases = {person: each.names for person, each in people.items()}
+        self._keep_unchanged(known)
+
+    def snapshot(self) -> "OnCall":
+        """Return a copy that later changes do not affect, so that it can be used in another thread."""
+        other = copy.copy(self)
+        other.troubles, other._tried, other._prepared = dict(self.troubles), set(self._tried), None
+        other._readings, other._matched, other._turns = dict(self._readings), dict(self._matched), dict(self._turns)
+        return other
 
     def without_schedules(self) -> "OnCall":
         """Return a separate instance with the same overrides and the same stored copies of calendars."""
@@ -98,8 +120,20 @@ class OnCall:
     def set_overrides(self, overrides: Sequence[Override]) -> None:
         """Replace the overrides of all schedules."""
         if tuple(overrides) != self.overrides:
+            known = self.snapshot()
             self.overrides = tuple(overrides)
-            self._changed()
+            self._keep_unchanged(known)
+
+    def differs_from(self, other: "OnCall", schedule: str) -> bool:
+        """Return whether a schedule can have different shifts in the other instance, or is missing from either."""
+        own, theirs = self.schedules.get(schedule), other.schedules.get(schedule)
+        if own is None or (own is not theirs and own != theirs):
+            return True
+        if self._override_covers.get(schedule) != other._override_covers.get(schedule):
+            return True
+        if own.is_external:
+            return self._aliases != other._aliases or self._reading(schedule) != other._reading(schedule)
+        return bool(own.backup_of) and self.differs_from(other, own.backup_of)
 
     async def run(self) -> None:
         """Refresh the schedules regularly until cancelled."""
@@ -109,7 +143,7 @@ class OnCall:
 
     async def refresh(self) -> None:
         """Read every calendar once. If a calendar cannot be read, its last valid copy stays in use."""
-        await asyncio.gather(*(self._refresh(name, each) for name, each in self.schedules.items() if not each.layers))
+        await asyncio.gather(*(self._refresh(name, each) for name, each in self.schedules.items() if each.is_external))
 
     def people_of(self, schedule: str, now: datetime) -> tuple[str, ...]:
         """Return the people from the routes file who are on call for a schedule at `now`. The result may be empty."""
@@ -118,37 +152,59 @@ class OnCall:
     def next_change(self, schedule: str, now: datetime) -> datetime | None:
         """Return the time at which the people on call next change, or None if that is more than a year away."""
         turn = self._turn_at(schedule, now)
-        if turn is self._turns[schedule][-1] and turn.end < now + LONGEST_TURN:
-            self._turns[schedule] = self.turns(schedule, now - BEHIND, now + LONGEST_TURN + AHEAD)
-            turn = self._turn_at(schedule, now)
+        for needed in (AHEAD, LONGEST_TURN):
+            if turn is self._turns[schedule][-1] and turn.end < now + needed:
+                self._turns[schedule] = self.turns(schedule, now - BEHIND, now + needed + AHEAD)
+                turn = self._turn_at(schedule, now)
         return None if turn is self._turns[schedule][-1] else turn.end
 
     def turns(self, schedule: str, start: datetime, end: datetime) -> tuple[Turn, ...]:
         """Return the on-call turns in a time range, including the gaps in which nobody is on call."""
-        return turns_of(self._covers(schedule, start, end), start, end, tuple(self.people))
+        return turns_of(self._covers(schedule, start, end), start, end, self._places)
+
+    def absences(self, schedule: str, start: datetime, end: datetime) -> list[Absence]:
+        """Return who is away according to the overrides of a schedule that overlap a time range.
+
+        The people whom an override replaces at any time are away for its whole period.
+        """
+        return [
+            Absence(each.start, each.end, each.replaces or self._displaced(schedule, each), each.override)
+            for each in self._override_covers.get(schedule, ())
+            if each.start < end and each.end > start and schedule in self.schedules
+        ]
+
+    def in_order(self, people: Iterable[str]) -> list[str]:
+        """Return people in the order of the routes file."""
+        return sorted(people, key=self._places.__getitem__)
 
     def event_starts(self, schedule: str, person: str) -> set[datetime]:
         """Return the times at which a person's events begin in a schedule's calendar. A rotation has no events."""
         return {cover.start for cover in self._match(schedule).covers if person in cover.people}
 
     def gaps(self, schedule: str, now: datetime) -> tuple[Turn, ...]:
-        """Return the periods in the coming week in which nobody is on call."""
-        return tuple(turn for turn in self.turns(schedule, now, now + WEEK) if not turn.people)
+        """Return the periods in the coming week in which nobody is on call. A backup is needed only during shifts."""
+        gaps = tuple(turn for turn in self._week(schedule, now) if not turn.people)
+        if gaps and (rotation := self.schedules[schedule].backup_of):
+            shifts = [turn for turn in self._week(rotation, now) if turn.people]
+            return tuple(gap for gap in gaps if turns_within(shifts, gap.start, gap.end))
+        return gaps
 
     def is_known(self, schedule: str) -> bool:
         """Return whether a schedule's shifts are available from a rotation, a calendar or a stored copy."""
-        return bool(self.schedules[schedule].layers) or self._reading(schedule) is not None
+        return not self.schedules[schedule].is_external or self._reading(schedule) is not None
 
     def awaits_reading(self, schedule: str) -> bool:
         """Return whether a schedule's calendar is awaiting its first read attempt in this process.
 
         The schedule's data may be out of date until that attempt.
         """
-        return not self.schedules[schedule].layers and schedule not in self._tried
+        return self.schedules[schedule].is_external and schedule not in self._tried
 
     def zone(self, schedule: str) -> ZoneInfo:
         """Return the time zone in which a schedule's times are shown."""
         known = self.schedules[schedule]
+        if known.backup_of and not known.time_zone:
+            return self.zone(known.backup_of)
         return ZoneInfo(known.time_zone or (known.layers[0].time_zone if known.layers else None) or "UTC")
 
     def problems(self, schedule: str, now: datetime) -> tuple[str, ...]:
@@ -167,40 +223,78 @@ class OnCall:
             for each in self.overrides
             if each.schedule == schedule and each.ends_at > now and each.person not in self.people
         )
-        if self.schedules[schedule].warn_of_gaps and (gaps := self.gaps(schedule, now)):
+        gaps = self.gaps(schedule, now)
+        if gaps and self.schedules[schedule].warn_of_gaps:
             found.append(gaps_text(gaps, self.zone(schedule), now, now + WEEK))
         return tuple(found)
 
     def _turn_at(self, schedule: str, now: datetime) -> Turn:
-        turns = self._turns.get(schedule)
-        if turns is None or not turns[0].start <= now < turns[-1].end:
-            turns = self._turns[schedule] = self.turns(schedule, now - BEHIND, now + AHEAD)
+        turns = self._cached(schedule, now, now)
         return turns[bisect_right(turns, now, key=lambda turn: turn.start) - 1]
+
+    def _week(self, schedule: str, now: datetime) -> tuple[Turn, ...]:
+        return turns_within(self._cached(schedule, now, now + WEEK), now, now + WEEK)
+
+    def _cached(self, schedule: str, start: datetime, end: datetime) -> tuple[Turn, ...]:
+        turns = self._turns.get(schedule)
+        if turns is None or start < turns[0].start or turns[-1].end <= end:
+            turns = self._turns[schedule] = self.turns(schedule, start - BEHIND, start + _CACHED)
+        return turns
 
     def _covers(self, name: str, start: datetime, end: datetime) -> Iterator[Cover]:
         schedule = self.schedules.get(name)
         if schedule is None:
             return
-        yield from rotation_covers(schedule, start, end) if schedule.layers else self._match(name).covers
-        for number, each in enumerate(self.overrides):
-            if each.schedule == name and each.person in self.people:
-                replaces = frozenset([each.replaces] if each.replaces else [])
-                yield Cover(each.starts_at, each.ends_at, (each.person,), (_OVERRIDE_RANK, number), each.id, replaces)
+        yield from self._scheduled(name, start, end)
+        overrides = self._override_covers.get(name, ())
+        if overrides and schedule.backup_of:
+            turns = self.turns(schedule.backup_of, start, end)
+            yield from (part for each in overrides for part in while_not_on_call(each, turns))
+        else:
+            yield from overrides
+
+    def _scheduled(self, name: str, start: datetime, end: datetime) -> Iterable[Cover]:
+        """Return a schedule's shifts without its own overrides."""
+        schedule = self.schedules[name]
+        if rotation := schedule.backup_of:
+            covers, turns = list(self._scheduled(rotation, start, end)), self.turns(rotation, start, end)
+            return backup_covers(self.schedules[rotation], covers, turns, self.absences(rotation, start, end))
+        return self._match(name).covers if schedule.is_external else rotation_covers(schedule, start, end)
+
+    def _displaced(self, name: str, override: Cover) -> frozenset[str]:
+        """Return who is scheduled during an override for everybody, and who was covering for them until then."""
+        start, end = override.start, override.end
+        turns = turns_of(self._scheduled(name, start, end), start, end, self._places)
+        people = {person for turn in turns for person in turn.people}
+        for earlier in self._override_covers[name][: override.rank[1]]:
+            if earlier.start < end and earlier.end > start and earlier.replaces <= people:
+                people.update(earlier.people)
+        return frozenset(people.difference(override.people))
 
     def _match(self, name: str) -> Matched:
         if name not in self._matched:
-            names = {person: known.names for person, known in self.people.items()}
-            self._matched[name] = matched((self._reading(name) or CalendarShifts()).shifts, names, name)
+            reading = self._reading(name)
+            self._matched[name] = matched(reading.shifts, self._aliases, name) if reading else Matched((), ())
         return self._matched[name]
 
     def _reading(self, name: str) -> CalendarShifts | None:
         if name not in self._readings:
             schedule = self.schedules[name]
-            self._readings[name] = None if schedule.layers else load_copy(self._folder, name, schedule)
+            self._readings[name] = load_copy(self._folder, name, schedule) if schedule.is_external else None
         return self._readings[name]
 
-    def _changed(self) -> None:
-        self._turns.clear()
+    def _keep_unchanged(self, known: "OnCall") -> None:
+        """Apply a change, and keep what `known` has computed for the schedules that the change does not affect."""
+        self._override_covers = {}
+        for each in (each for each in self.overrides if each.person in self.people):
+            covers = self._override_covers.setdefault(each.schedule, [])
+            rank, replaces = (_OVERRIDE_RANK, len(covers)), frozenset([each.replaces] if each.replaces else [])
+            covers.append(Cover(each.starts_at, each.ends_at, (each.person,), rank, each.id, replaces))
+        places = [self._places[person] for person in known.people if person in self._places]
+        candidates = known._turns if places == sorted(places) else ()  # turns list their people in the file's order
+        same = {name for name in candidates if not self.differs_from(known, name)}
+        self._turns = {name: turns for name, turns in known._turns.items() if name in same}
+        self._matched = {name: each for name, each in known._matched.items() if name in same}
         self.revision += 1
 
     async def _refresh(self, name: str, schedule: Schedule) -> None:
@@ -221,7 +315,8 @@ class OnCall:
         if self._reading(name) != reading:
             self._readings[name] = reading
             self._matched.pop(name, None)
-            self._changed()
+            self._turns.pop(name, None)
+            self.revision += 1
             await asyncio.to_thread(store_copy, self._folder, name, schedule, reading)
 
     async def _read(self, schedule: Schedule, now: datetime) -> CalendarShifts:

@@ -1,10 +1,16 @@
 """Shows who routes would page, and finds the changes to them that need a confirmation."""
 
-from collections.abc import Iterator, Mapping
+import math
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime
+from itertools import accumulate
 
-from ...domain.alert import Severity
+from pydantic import Field
+
+from ...domain.alert import URGENT, Severity
 from ...domain.base import JsonObject, Value
+from ...domain.texts.wording import duration
 from ...ingest import parse_alertmanager
 from ..matching import RouteCriteria
 from .routing import Routing
@@ -26,22 +32,28 @@ class EscalationStep(Value):
 
 
 class Escalation(Value):
-    """A route and its steps. `rounds` is null if the steps repeat until somebody acknowledges."""
+    """A route and its steps.
+
+    Attributes:
+        rounds: The number of passes through the steps. It is null if they repeat until somebody acknowledges.
+        waits: Whether the route notifies nobody during its hours, so that its alerts wait until those hours end.
+    """
 
     number: int
     conditions: str
     steps: tuple[EscalationStep, ...]
     rounds: int | None
+    waits: bool = Field(default=False, exclude_if=lambda waits: not waits)
 
 
-def escalations(routing: Routing, now: datetime) -> tuple[Escalation, ...]:
-    """Return each route with the people whom it would page now."""
-    routes = routing.file.routes if routing.file else ()
-    return tuple(_escalation(routing, number, route, now) for number, route in enumerate(routes, 1))
+def escalations(routing: Routing, now: datetime, part: slice = slice(None)) -> tuple[Escalation, ...]:
+    """Return each route, or a part of them, with the people whom it would page now."""
+    routes = list(enumerate(routing.file.routes if routing.file else (), 1))
+    return tuple(_escalation(routing, number, route, now) for number, route in routes[part])
 
 
-def escalation_for(routing: Routing, labels: Mapping[str, str], now: datetime) -> Escalation | None:
-    """Return the route of an alert with these labels, or None if no route applies. Silences are not considered.
+def escalation_for(routing: Routing, labels: Mapping[str, str], now: datetime) -> tuple[Escalation, ...]:
+    """Return the routes that an alert with these labels takes, if any. Silences are not considered.
 
     The alert is critical unless a label says otherwise. Raises RoutingError if the labels are invalid.
     """
@@ -51,20 +63,19 @@ def escalation_for(routing: Routing, labels: Mapping[str, str], now: datetime) -
         raise RoutingError("; ".join(map(str, parsed.bad)))
     criteria = RouteCriteria.of(parsed.alerts[0])
     if routing.file is None or criteria.severity == "low":
-        return None
-    number, route = next(each for each in enumerate(routing.file.routes, 1) if each[1].covers(criteria, now))
-    return _escalation(routing, number, route, now, criteria.severity)
+        return ()
+    numbers = {id(route): number for number, route in enumerate(routing.file.routes, 1)}
+    taken = routing.routes_for(criteria, now)
+    return tuple(_escalation(routing, numbers[id(route)], route, now, criteria.severity) for route in taken)
 
 
 def risks(before: Routing, after: Routing, now: datetime) -> tuple[str, ...]:
     """Return a sentence for each way in which a change newly leaves critical alerts or a person without a page."""
     if after.file is None:
         return ("No routes would be left, so nobody would be paged for critical alerts.",)
-    known = [(route.conditions, earlier) for _, route, earlier in _silent(before, now)]
     found = [
-        f"Route {number} ({route.conditions or 'all other alerts'}) would page nobody for critical alerts."
-        for number, route, earlier in _silent(after, now)
-        if not any(conditions == route.conditions and shielded <= earlier for conditions, shielded in known)
+        f"{_title(number, route)} would page nobody for critical alerts."
+        for number, route in _newly(before, after, "critical", lambda routing, route: _is_silent(routing, route, now))
     ]
     for name, person in after.file.people.items():
         if not person.notify and before.file and name in before.file.people and before.file.people[name].notify:
@@ -73,24 +84,83 @@ def risks(before: Routing, after: Routing, now: datetime) -> tuple[str, ...]:
     return tuple(found)
 
 
-def _silent(routing: Routing, now: datetime) -> Iterator[tuple[int, Route, frozenset[str]]]:
-    """Yield each route that pages nobody for critical alerts, with the conditions of the paging routes before it."""
-    earlier: frozenset[str] = frozenset()
-    for number, route in enumerate(routing.file.routes if routing.file else (), 1):
-        if route.severities is None or "critical" in route.severities:
-            if any(routing.chain(route, now).steps):
-                earlier |= {route.conditions}
+def late_or_muted(before: Routing, after: Routing, now: datetime) -> list[str]:
+    """Return a sentence for each route that newly mutes high-severity alerts, or newly delays urgent pages."""
+    found = [
+        f"{_title(number, route)} would page nobody for high-severity alerts."
+        for number, route in _newly(before, after, "high", lambda routing, route: _is_silent(routing, route, now))
+        if not _takes(route, "critical")  # `risks` reports the others
+    ]
+    for severity in sorted(URGENT):
+        found += (
+            f"{_title(number, route)} would delay the first page of urgent alerts by "
+            f"{duration(60 * _first_delay(route))}, because its first step is empty."
+            for number, route in _newly(before, after, severity, lambda _, route: _first_delay(route))
+        )
+    return list(dict.fromkeys(found))
+
+
+def _newly(
+    before: Routing, after: Routing, severity: Severity, harm: Callable[[Routing, Route], float]
+) -> Iterator[tuple[int, Route]]:
+    """Yield each route that does more harm to alerts of a severity than before, or does it to more of them."""
+    was, will_be = (_Harmful(routing, severity, harm) for routing in (before, after))
+    # For each route that came first, the latest place that it or a route before it has now.
+    places = (will_be.harmless.get(conditions, math.inf) for conditions in was.harmless)
+    shield_ends = list(accumulate(places, max, initial=0))
+    known: dict[str, list[tuple[float, int]]] = defaultdict(list)
+    for _, route, amount, shielded_by in was.routes:
+        known[route.conditions].append((amount, shielded_by))
+    for number, route, amount, _ in will_be.routes:
+        if not any(amount <= old and shield_ends[shielded_by] < number for old, shielded_by in known[route.conditions]):
+            yield number, route
+
+
+class _Harmful:
+    """Divides the routes for a severity into those that do some harm and those that do not.
+
+    Attributes:
+        routes: Each harmful route with its number, its harm, and how many of `harmless` come before it.
+        harmless: The number of the first harmless route with each set of conditions.
+    """
+
+    def __init__(self, routing: Routing, severity: Severity, harm: Callable[[Routing, Route], float]) -> None:
+        self.routes: list[tuple[int, Route, float, int]] = []
+        self.harmless: dict[str, int] = {}
+        for number, route in enumerate(routing.file.routes if routing.file else (), 1):
+            if not _takes(route, severity):
+                continue
+            if amount := harm(routing, route):
+                self.routes.append((number, route, amount, len(self.harmless)))
             else:
-                yield number, route, earlier
+                self.harmless.setdefault(route.conditions, number)
+
+
+def _takes(route: Route, severity: Severity) -> bool:
+    return route.severities is None or severity in route.severities
+
+
+def _is_silent(routing: Routing, route: Route, now: datetime) -> bool:
+    return not any(routing.chain(route, now).steps)
+
+
+def _first_delay(route: Route) -> float:
+    """Return the minutes until a route's first page."""
+    return route.take_within_minutes if route.then and not route.notify else 0
+
+
+def _title(number: int, route: Route) -> str:
+    return f"Route {number} ({route.conditions or 'all other alerts'})"
 
 
 def _escalation(
     routing: Routing, number: int, route: Route, now: datetime, severity: Severity = "critical"
 ) -> Escalation:
-    chain, waited = routing.chain(route, now, severity), 0.0
+    chain, waited = routing.chain(route, now, severity), _first_delay(route)
     steps = []
     for names, step in zip((route.notify, *((name,) for name in route.then)), chain.steps, strict=True):
         if names:
             steps.append(EscalationStep(names=names, paged=tuple(each.name for each in step), after_minutes=waited))
         waited += route.take_within_minutes if step else 0
-    return Escalation(number=number, conditions=route.conditions, steps=tuple(steps), rounds=chain.rounds)
+    waits = route.mutes and route.hours is not None
+    return Escalation(number=number, conditions=route.conditions, steps=tuple(steps), rounds=chain.rounds, waits=waits)

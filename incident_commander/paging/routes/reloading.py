@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import operator
 from collections.abc import Callable, Mapping
 from difflib import SequenceMatcher
 from pathlib import Path
@@ -17,7 +18,13 @@ from .routing_file import RoutingError, RoutingFile, load_routing
 from .stored import read_routes, stored_revision
 
 LOOK_EVERY_SECONDS = 1.0
+RETURNED = (
+    "IC_NOTIFY_FILE is no longer set, so the routes that were saved earlier in the editor apply again. They may be "
+    "out of date. On the On call page, import the file, or check these routes and select Keep these routes."
+)
 _RECORDED = "routes"
+_RETURNED_AT = "routes returned"
+"""The revision of the saved routes that came back into use when the routes file was unset."""
 _MOST_NAMED = 20
 
 log = logging.getLogger(__name__)
@@ -37,7 +44,7 @@ class Reloader:
         path: The routes file. If it is None, the routes that are saved in the database are used.
 
     Attributes:
-        problem: Why the file's current content is not in use, or empty if it is in use.
+        problem: Why the file's current content is not in use, or why the saved routes may be wrong. It may be empty.
     """
 
     def __init__(self, database: Database, routing: Routing, path: Path | None) -> None:
@@ -82,11 +89,13 @@ class Reloader:
                 stored = await read_routes(self._database, unit)
             self._routing.is_saved = True
             try:
-                if (file := stored.routes()) is not None and read_calendars:
+                if (file := await asyncio.to_thread(stored.routes)) is not None and read_calendars:
                     await self._routing.replace(file)
                 else:
                     self._routing.switch_to(file)
-                self.problem = ""
+                self.problem = await returned_routes_warning(self._database) if file else ""
+                if self.problem:
+                    log.warning("revision=<%s> | %s", stored.revision, self.problem)
             except (RoutingError, BadChannel) as error:
                 log.error("reason=<%s> | the saved routes cannot be used", error)
                 self.problem = str(error)
@@ -101,7 +110,7 @@ class Reloader:
     async def _reload(self, path: Path) -> str:
         try:
             file = await asyncio.to_thread(load_routing, path)
-            if file != self._routing.file:
+            if await asyncio.to_thread(operator.ne, file, self._routing.file):
                 await self._routing.replace(file)
                 log.info("file=<%s> | the routes were reloaded", path)
         except (RoutingError, BadChannel) as error:
@@ -111,10 +120,13 @@ class Reloader:
 
     async def _record(self) -> None:
         problem = self.problem if self._path else ""
-        now = _Recorded(entries=_entries(self._database, _configured(self._routing)), problem=problem)
+        entries = await asyncio.to_thread(_entries, self._database, _configured(self._routing))
+        now = _Recorded(entries=entries, problem=problem)
         async with self._database.write() as unit:
             before = _Recorded.model_validate(await unit.values.get(_RECORDED) or {})
             await unit.values.put(_RECORDED, now.model_dump(mode="json"))
+            if self.problem == RETURNED:
+                await unit.values.put(_RETURNED_AT, {"revision": self._revision})
             if now == before:
                 return
             if now.entries != before.entries or not now.problem:
@@ -124,11 +136,22 @@ class Reloader:
                 await append(unit, INSTALLATION, "routes.refused", PAGER, {"reason": now.problem})
 
 
+async def returned_routes_warning(database: Database) -> str:
+    """Return a warning if the saved routes have not been saved again since a routes file was in use.
+
+    Call this only if saved routes are in use.
+    """
+    async with database.read(urgent=True) as unit:
+        was_file_in_use = bool((await unit.values.get(_RECORDED) or {}).get("entries"))
+        returned_at = (await unit.values.get(_RETURNED_AT) or {}).get("revision")
+        return RETURNED if was_file_in_use or returned_at == await stored_revision(unit) else ""
+
+
 async def difference_from_leader(database: Database, routing: Routing) -> str:
     """Describe how these routes differ from those that the leader recorded. Return an empty string if they do not."""
     async with database.read() as unit:
         recorded = await unit.values.get(_RECORDED)
-    own = _entries(database, _configured(routing))
+    own = await asyncio.to_thread(_entries, database, _configured(routing))
     if recorded is None or (leaders := _Recorded.model_validate(recorded).entries) == own:
         return ""
     return (

@@ -1,5 +1,7 @@
 """Stores the routes that admins save, with their earlier versions, encrypted with the installation's key."""
 
+import asyncio
+import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
@@ -46,7 +48,15 @@ class StoredRoutes:
         return None if document is None else routes_of(document)
 
 
-_VERSIONS = TypeAdapter(tuple[Version, ...])
+@dataclass(frozen=True, slots=True)
+class EncryptedRoutes:
+    """Versions of the routes in the form in which they are stored."""
+
+    text: str = field(repr=False)
+    can_undo: bool
+
+
+_VERSION = TypeAdapter(Version)
 
 
 async def stored_revision(unit: Unit) -> int:
@@ -55,16 +65,38 @@ async def stored_revision(unit: Unit) -> int:
     return revision if isinstance(revision, int) else 0
 
 
+async def can_undo(database: Database, unit: Unit) -> bool:
+    """Return whether there is a change to undo. This reads the routes only if an earlier version saved them."""
+    known = (await unit.values.get(f"{_NAME} revision") or {}).get("can_undo")
+    return known if isinstance(known, bool) else len((await read_routes(database, unit)).versions) > 1
+
+
 async def read_routes(database: Database, unit: Unit) -> StoredRoutes:
-    revision = await stored_revision(unit)
+    """Return the saved routes. They are decrypted in a thread, because those of a large team have megabytes."""
+    revision, stored = await stored_revision(unit), await unit.values.get(_NAME)
+    if stored is None:
+        return StoredRoutes(revision)
     try:
-        versions = await EncryptedValues(database, unit).get(_NAME, _VERSIONS.validate_json)
+        versions = await asyncio.to_thread(
+            EncryptedValues(database, unit).decrypt, str(stored.get("encrypted")), _parse
+        )
     except Unreadable:
         return StoredRoutes(revision, is_unreadable=True)
     return StoredRoutes(revision, versions or (Version(),))
 
 
-async def write_routes(database: Database, unit: Unit, revision: int, versions: Sequence[Version]) -> None:
-    """Replace the saved routes, and drop the oldest versions."""
-    await EncryptedValues(database, unit).put(_NAME, _VERSIONS.dump_json(tuple(versions[-MOST_VERSIONS:])))
-    await unit.values.put(f"{_NAME} revision", {"revision": revision})
+def encrypted(database: Database, versions: Sequence[Version]) -> EncryptedRoutes:
+    """Prepare versions for `write_routes`, and drop the oldest ones."""
+    written = b"[%b]" % b",".join(_VERSION.dump_json(each) for each in versions[-MOST_VERSIONS:])
+    return EncryptedRoutes(database.cipher.encrypt(written).decode("ascii"), can_undo=len(versions) > 1)
+
+
+async def write_routes(unit: Unit, revision: int, routes: EncryptedRoutes) -> None:
+    """Replace the saved routes."""
+    await unit.values.put(_NAME, {"encrypted": routes.text})
+    await unit.values.put(f"{_NAME} revision", {"revision": revision, "can_undo": routes.can_undo})
+
+
+def _parse(written: bytes) -> tuple[Version, ...]:
+    # Other threads cannot run during one call of a native parser. The hook lets them run after each object.
+    return tuple(_VERSION.validate_python(each) for each in json.loads(written, object_hook=lambda each: each))

@@ -10,7 +10,7 @@ from pydantic_core import InitErrorDetails, PydanticCustomError
 
 from ...domain.texts.toml_text import line_of, nearest
 from .model import Layer, Schedule
-from .rotation import outside_hours, rotation_covers
+from .rotation import MAX_CACHED_SCHEDULES, outside_hours, rotation_covers
 from .turns import turns_of
 from .wording import people_text
 
@@ -20,21 +20,34 @@ _LONGEST_CYCLE = timedelta(days=5 * 366)
 
 
 def check_people(schedules: Mapping[str, Schedule], people: Collection[str]) -> None:
-    """Check that every person in a rotation is defined in the routes file.
+    """Check that every schedule takes its people from the routes file, directly or as the backup of a rotation.
 
     Raises:
-        ValidationError: A person is not defined. The error points to the layer's `people` key.
+        ValidationError: A person or a rotation is not defined. The error points to the key that names it.
     """
     for name, schedule in schedules.items():
+        if schedule.backup_of:
+            _check_rotation(name, schedule.backup_of, schedules)
         for number, layer in enumerate(schedule.layers):
             for person in (person for person in layer.everybody if person not in people):
                 hint = nearest(person, tuple(people)) if people else f"; add a table [people.{person}]"
-                problem = PydanticCustomError("person", "{text}", {"text": f"{person!r} is not under [people]{hint}"})
-                where = ("schedules", name, "layers", number, "people")
-                raise ValidationError.from_exception_data("file", [InitErrorDetails(type=problem, loc=where, input="")])
+                raise _mistake(f"{person!r} is not under [people]{hint}", name, "layers", number, "people")
 
 
-@lru_cache(maxsize=256)
+def _check_rotation(backup: str, name: str, schedules: Mapping[str, Schedule]) -> None:
+    if name not in schedules or not schedules[name].layers:
+        rotations = [key for key, each in schedules.items() if each.layers]
+        hint = nearest(name, rotations) if rotations else "; add one first"
+        raise _mistake(f"{name!r} is not a schedule with 'layers'{hint}", backup, "backup_of")
+
+
+def _mistake(text: str, *location: int | str) -> ValidationError:
+    problem = PydanticCustomError("person", "{text}", {"text": text})
+    details = InitErrorDetails(type=problem, loc=("schedules", *location), input="")
+    return ValidationError.from_exception_data("file", [details])
+
+
+@lru_cache(maxsize=MAX_CACHED_SCHEDULES)
 def people_without_shifts(schedule: Schedule, today: date) -> tuple[str, ...]:
     """Return a message for each layer that lists people who will never be on call for the schedule.
 

@@ -1,8 +1,9 @@
-"""Defines the schedules of the routes file: layered rotations, calendars and PagerDuty schedules."""
+"""Defines the schedules of the routes file: layered rotations, their backups, calendars and PagerDuty schedules."""
 
 import re
+from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta
-from typing import Annotated, Literal, Self
+from typing import Annotated, Any, Literal, Self
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
@@ -125,6 +126,7 @@ class Schedule(Value):
         ical: The URL of an iCalendar file whose events name people.
         ical_overrides: The URL of a second calendar, whose events replace those of `ical`.
         pagerduty: The id of a PagerDuty schedule.
+        backup_of: The name of a rotation. This schedule then has its next person who is neither on call nor away.
         time_zone: The time zone for handovers, for calendar times without a zone, and for the times shown in notices.
         warn_of_gaps: Whether to warn of gaps. Set it to false if the schedule is meant to cover only some hours.
     """
@@ -133,13 +135,23 @@ class Schedule(Value):
     ical: Address = ""
     ical_overrides: Address = ""
     pagerduty: str = Field(default="", pattern=r"^[A-Z0-9]*$")
+    backup_of: str = Field(default="", exclude_if=lambda name: not name)
     time_zone: Zone | None = None
     warn_of_gaps: bool = True
 
+    @property
+    def is_external(self) -> bool:
+        """Whether the shifts are read from a calendar or from PagerDuty."""
+        return bool(self.ical or self.pagerduty)
+
+    def __repr_args__(self) -> Iterator[tuple[str | None, Any]]:
+        # Workers compare their routes by a digest of this text, also with workers of a version without `backup_of`.
+        return (each for each in super().__repr_args__() if each != ("backup_of", ""))
+
     @model_validator(mode="after")
     def _complete(self) -> Self:
-        if sum(map(bool, (self.layers, self.ical, self.pagerduty))) != 1:
-            raise ValueError("set exactly one of 'layers', 'ical' and 'pagerduty'")
+        if sum(map(bool, (self.layers, self.ical, self.pagerduty, self.backup_of))) != 1:
+            raise ValueError("set exactly one of 'layers', 'ical' and 'pagerduty', or else 'backup_of'")
         if self.ical_overrides and not self.ical:
             raise ValueError("'ical_overrides' needs 'ical'; add that, or use overrides on the On call page")
         if self.time_zone is None and any(layer.time_zone is None for layer in self.layers):

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from datetime import UTC, date, datetime, time, timedelta
+from difflib import SequenceMatcher
 from functools import lru_cache
 from zoneinfo import ZoneInfo
 
@@ -11,14 +12,57 @@ from .turns import Cover
 
 _DAY = timedelta(days=1)
 _ALL_DAYS = tuple(range(7))
-_Shift = tuple[datetime, datetime, tuple[str, ...]]
+MAX_CACHED_SCHEDULES = 4096
+"""How many schedules' results are remembered. With more schedules than this, each pass computes all of them again."""
+_Shift = tuple[datetime, datetime, int]
+"""The start and the end of a shift, and how many turns its layer has had before it."""
 
 
 def rotation_covers(schedule: Schedule, start: datetime, end: datetime) -> Iterator[Cover]:
     """Yield the shifts that overlap a time range, from all layers. Later layers have a higher rank."""
     for number, (layer, days) in enumerate(zip(schedule.layers, _counted_days(schedule), strict=True)):
-        for begin, until, people in _shifts(layer, _zone(schedule, layer), days, start, end):
-            yield Cover(begin, until, people, (0, number))
+        for begin, until, turn in _shifts(layer, _zone(schedule, layer), days, start, end):
+            yield Cover(begin, until, _people(layer, turn), (0, number), turn=turn)
+
+
+def start_that_keeps_turn(before: Schedule, after: Schedule, number: int, now: datetime) -> date:
+    """Return the `start` with which a layer's current turn goes on after its people have changed.
+
+    If the people of that turn were removed, those who follow them take over.
+
+    Args:
+        number: The layer's index in both schedules.
+    """
+    old, new, zone = before.layers[number], after.layers[number], _zone(before, before.layers[number])
+    current = next(_turns(old, zone, _counted_days(before)[number], now, now + timedelta.resolution), None)
+    if current is None:  # the layer has not begun, or has ended
+        return new.start
+    turn = current[2]
+    place = _new_place(old, new, turn % len(old.people))
+    weekdays = {(new.start.weekday() + day) % 7 for day in _counted_days(after)[number]}
+    day, remaining = _first_day(old, _counted_days(before)[number], turn), place * new.turn_days
+    while remaining:
+        day -= _DAY
+        remaining -= day.weekday() in weekdays
+    return day
+
+
+def _new_place(old: Layer, new: Layer, place: int) -> int:
+    """Return the place in the new order of the turn that had this place in the old order."""
+    opcodes = SequenceMatcher(None, old.people, new.people, autojunk=False).get_opcodes()
+    first, new_first, new_end = next((i1, j1, j2) for _, i1, i2, j1, j2 in opcodes if i1 <= place < i2)
+    aligned = min(new_first + place - first, new_end)
+    same_people = [index for index, turn in enumerate(new.people) if set(turn) & set(old.people[place])]
+    return min(same_people, key=lambda index: abs(index - aligned), default=aligned % len(new.people))
+
+
+def _people(layer: Layer, turn: int) -> tuple[str, ...]:
+    return layer.people[turn % len(layer.people)]
+
+
+def _first_day(layer: Layer, days: tuple[int, ...], turn: int) -> date:
+    weeks, index = divmod(turn * layer.turn_days, len(days))
+    return layer.start + timedelta(weeks=weeks, days=days[index] if turn else 0)
 
 
 def outside_hours(schedule: Schedule, layer: Layer) -> set[str]:
@@ -27,10 +71,10 @@ def outside_hours(schedule: Schedule, layer: Layer) -> set[str]:
         return set()
     start = datetime.combine(layer.start, time(), UTC)
     shifts = _shifts(layer.updated({"end": None}), _zone(schedule, layer), _ALL_DAYS, start, start + layer.cycle)
-    return {*layer.everybody} - {person for _, _, people in shifts for person in people}
+    return {*layer.everybody} - {person for _, _, turn in shifts for person in _people(layer, turn)}
 
 
-@lru_cache(maxsize=256)
+@lru_cache(maxsize=MAX_CACHED_SCHEDULES)
 def _counted_days(schedule: Schedule) -> tuple[tuple[int, ...], ...]:
     """Return the days of the week that each layer counts, as the number of days after the weekday of its `start`."""
     idle = [(layer, outside_hours(schedule, layer)) for layer in schedule.layers]
@@ -66,12 +110,12 @@ def _zone(schedule: Schedule, layer: Layer) -> ZoneInfo:
 
 
 def _shifts(layer: Layer, zone: ZoneInfo, days: tuple[int, ...], start: datetime, end: datetime) -> Iterator[_Shift]:
-    for begin, until, people in _turns(layer, zone, days, start, end):
+    for begin, until, turn in _turns(layer, zone, days, start, end):
         if layer.hours is None:
-            yield begin, until, people
+            yield begin, until, turn
         for hours in layer.hours or ():
             for opens, closes in _within(hours, max(begin, start), min(until, end)):
-                yield opens, closes, people
+                yield opens, closes, turn
 
 
 def _turns(layer: Layer, zone: ZoneInfo, days: tuple[int, ...], start: datetime, end: datetime) -> Iterator[_Shift]:
@@ -79,18 +123,14 @@ def _turns(layer: Layer, zone: ZoneInfo, days: tuple[int, ...], start: datetime,
         # As in RFC 5545: a time that occurs twice is the first, and one that is skipped comes an hour later.
         return datetime.combine(day, layer.handover, zone).astimezone(UTC)
 
-    def first_day(turn: int) -> date:
-        weeks, index = divmod(turn * layer.turn_days, len(days))
-        return layer.start + timedelta(weeks=weeks, days=days[index] if turn else 0)
-
     past_weeks = (start.date() - 2 * _DAY - layer.start).days // 7
     number = max(0, past_weeks * len(days) // layer.turn_days - 1)
-    day = first_day(number)
+    day = _first_day(layer, days, number)
     while (layer.end is None or day < layer.end) and (begin := handover(day)) < end:
-        day = first_day(number + 1)
+        day = _first_day(layer, days, number + 1)
         until = handover(day if layer.end is None else min(day, layer.end))
         if until > start:
-            yield begin, until, layer.people[number % len(layer.people)]
+            yield begin, until, number
         number += 1
 
 

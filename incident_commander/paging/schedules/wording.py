@@ -18,6 +18,12 @@ def time_text(moment: datetime, zone: ZoneInfo) -> str:
     return f"{local:%a} {local.day} {local:%b %H:%M %Z}"
 
 
+def period_text(start: datetime, end: datetime | None, zone: ZoneInfo, now: datetime) -> str:
+    """Format a period as `from now until Mon 5 Jan 09:00 CET`, or as `from now on` if it has no known end."""
+    begins = "now" if start <= now else time_text(start, zone)
+    return f"from {begins} until {time_text(end, zone)}" if end else f"from {begins} on"
+
+
 def gaps_text(gaps: Sequence[Turn], zone: ZoneInfo, now: datetime, until: datetime) -> str:
     """Return a sentence that describes the first gap between `now` and `until` and counts the other gaps."""
     first, others = gaps[0], len(gaps) - 1

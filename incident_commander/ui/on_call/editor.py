@@ -8,15 +8,19 @@ from ...views.on_call.forms.fields import FormField
 from ..components.dialogs import opener
 from ..components.help import help_link
 from ..components.operator import control_form, for_operators, hidden, problem, submit
-from ..components.panels import event_button, muted, panel, rows
+from ..components.panels import event_button, first_rows, muted, panel, rows
 from .editor_state import EDIT, SAVE, EditorState
 from .route_rows import RouteRow
+from .rows import TurnRow
 from .state import OnCallState
 
 _BROWSER_ZONE = rx.Var("Intl.DateTimeFormat().resolvedOptions().timeZone").to(str)
+_SHIFTS_SHOWN = 5
 
 
-class _Dialog(rx.el.Dialog):  # type: ignore[misc]
+class ReportingDialog(rx.el.Dialog):  # type: ignore[misc]
+    """A dialog that sends an event when it closes."""
+
     on_close: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
@@ -31,7 +35,7 @@ def editor_dialog() -> rx.Component:
     editing = EditorState.editing
     remove = EditorState.begin(f"remove-{editing.kind}", editing.subject)  # type: ignore[misc]
     removal = rx.cond(editing.is_removable, event_button("Remove", on_click=remove))
-    return _Dialog.create(
+    return ReportingDialog.create(
         rx.el.div(
             rx.el.h2(rx.cond(editing.title != "", editing.title, "Loading…"), id="editor-title"),
             rx.el.button("Cancel", type="button", class_name="quiet-button", data_closes=""),
@@ -115,32 +119,52 @@ def _field(field: FormField, is_first: bool) -> rx.Component:
         **common,
     )
 
+    box = rx.el.input(type="checkbox", default_checked=field.value == "on", **common)
+
     def labelled(control: rx.Component, wide: bool = field.wide) -> rx.Component:
         return rx.el.label(rx.el.span(field.label), control, class_name=rx.cond(wide, "wide", ""))
 
     return rx.match(
         field.kind,
         ("heading", rx.el.h3(field.label, class_name="wide")),
-        ("checkbox", rx.el.label(rx.el.input(type="checkbox", **common), rx.el.span(field.label), class_name="tick")),
+        ("checkbox", rx.el.label(box, rx.el.span(field.label), class_name="tick")),
         ("select", labelled(rx.el.select(options, default_value=field.value, **common))),
         ("lines", labelled(rx.el.textarea(rows=14, required=True, spell_check=False, **common), True)),
         labelled(line),
     )
 
 
-def _review(has_form: rx.Var[bool] | bool) -> rx.Component:
-    review = EditorState.review
-    confirmation = rx.el.div(
-        rx.foreach(review.risks, lambda risk: rx.el.p(rx.el.strong(risk))),
-        rx.el.label(rx.el.input(type="checkbox", name="confirm", required=True), "Save it anyway", class_name="tick"),
+def confirmation(risks: list[str], label: str) -> rx.Component:
+    """Render the risks of a change, if it has any, with a checkbox that must be ticked to make the change."""
+    box = rx.el.div(
+        rx.foreach(risks, lambda risk: rx.el.p(rx.el.strong(risk))),
+        rx.el.label(rx.el.input(type="checkbox", name="confirm", required=True), label, class_name="tick"),
+        key=rx.Var.create(risks).join(),  # other risks need a new tick
         class_name="on-call-problems risks",
         role="alert",
     )
+    return rx.cond(risks, box)
+
+
+def _changed_shift(shift: TurnRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.div(rx.el.strong(shift.who, class_name=rx.cond(shift.is_gap, "problem", "")), muted(shift.when))
+    )
+
+
+def _review(has_form: rx.Var[bool] | bool) -> rx.Component:
+    review = EditorState.review
+    shifts = rx.el.div(
+        rx.el.h3("Changes in the next eight weeks"),
+        first_rows(review.shifts, _changed_shift, _SHIFTS_SHOWN, muted("No shift would change.")),
+        data_shift_changes="",
+    )
     return rx.el.form(
         rows(review.summary, rx.el.li, class_name=None),
+        rx.cond(OnCallState.has_routes, shifts),
         rows(review.routes, route_steps, heading=rx.el.h3("Who would be paged now"), class_name="routes"),
         rows(review.warnings, rx.el.li, class_name="on-call-problems"),
-        rx.cond(review.risks, confirmation),
+        confirmation(review.risks, "Save it anyway"),
         rx.el.div(
             rx.cond(
                 has_form,

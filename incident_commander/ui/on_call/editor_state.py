@@ -2,18 +2,24 @@
 
 import json
 from collections.abc import Mapping
+from datetime import datetime
 
 import reflex as rx
 
 from ...access.overview import account_url, people
 from ...domain.base import Value
 from ...onboarding.routes_editor import Outdated, RoutesEditor
+from ...onboarding.routes_review import MAX_LISTED
+from ...onboarding.routes_review import Review as Effect
+from ...paging.on_call.threads import computed
 from ...views.on_call.forms import FORMS
 from ...views.on_call.forms.fields import Draft, FormField
 from ...views.operations import Operations
 from ..operator import TOAST, act, sentence
 from ..services import access
+from .reading import PAGE_SIZE
 from .route_rows import RouteRow, route_row
+from .rows import TurnRow, shift_row
 from .state import Form, InvitationRow, OnCallState
 
 EDIT, SAVE = "edit on-call", f"{TOAST}save on-call"
@@ -36,6 +42,7 @@ class Review(Value):
 
     kind: str = ""
     summary: list[str] = []
+    shifts: list[TurnRow] = []
     routes: list[RouteRow] = []
     risks: list[str] = []
     warnings: list[str] = []
@@ -57,7 +64,7 @@ class EditorState(OnCallState):
             editing = Editing(kind=kind, subject=subject, revision=revision, title="Undo the last change")
             if kind != UNDO:
                 try:
-                    form = FORMS[kind](draft, subject)
+                    form = await computed(lambda: FORMS[kind](draft, subject))
                 except LookupError:
                     raise Outdated from None
                 editing = editing.updated(
@@ -88,12 +95,12 @@ class EditorState(OnCallState):
         async def work(operations: Operations, by: str) -> str:
             if not self._proposed:
                 raise ValueError("there is no change to save; preview it first")
-            revision, routes, invited = json.loads(operations.database.cipher.decrypt(self._proposed))
-            editor, confirm = _editor(operations), bool(form.get("confirm"))
+            revision, routes, invited, risks = json.loads(operations.database.cipher.decrypt(self._proposed))
+            editor, confirmed = _editor(operations), risks if form.get("confirm") else []
             if routes is None:
-                await editor.undo(by, revision, confirm=confirm)
+                await editor.undo(by, revision, confirmed=confirmed)
             else:
-                await editor.replace(by, revision, routes, confirm=confirm)
+                await editor.replace(by, revision, routes, confirmed=confirmed)
             invitations = await _invite(invited, by)
             async with self:
                 self.invitations = [*self.invitations, *invitations]
@@ -130,32 +137,47 @@ async def _propose(state: EditorState, operations: Operations, sent: Mapping[str
     if sent["revision"] != str(revision):
         raise Outdated
     if is_undo := sent["kind"] == UNDO:
-        preview = await _editor(operations).preview_undo()
+        effect = await _editor(operations).review_undo()
     else:
-        FORMS[sent["kind"]](draft, sent["subject"]).submit(sent)
-        preview = await _editor(operations).preview(draft.routes)
-    summary = [f"{sentence(each)}." for each in preview.changes.split("; ") if each] or ["Nothing would change."]
-    summary += [f"Invited as responders: {', '.join(draft.invited)}."] if draft.invited else []
-    proposed = json.dumps([revision, None if is_undo else draft.routes, draft.invited], default=str)
+        await computed(lambda: FORMS[sent["kind"]](draft, sent["subject"]).submit(sent))
+        effect = await _editor(operations).review(draft.routes)
+    invited = {name: "approver" if name in draft.approvers else "responder" for name in draft.invited}
+    review = _review(sent["kind"], effect, invited, operations.database.now())
+    proposed = json.dumps([revision, None if is_undo else draft.routes, invited, review.risks], default=str)
     async with state:
         state._proposed = operations.database.cipher.encrypt(proposed.encode()).decode("ascii")
-        state.review = Review(
-            kind=sent["kind"],
-            summary=summary,
-            routes=[route_row(each) for each in preview.escalations],
-            risks=list(preview.risks),
-            warnings=list(preview.warnings),
+        state.review = review
+
+
+def _review(kind: str, effect: Effect, invited: Mapping[str, str], now: datetime) -> Review:
+    summary = [f"{sentence(each)}." for each in effect.changes.split("; ") if each] or ["Nothing would change."]
+    for role in ("approver", "responder"):
+        if names := [name for name, own in invited.items() if own == role]:
+            summary.append(f"Invited with the {role} role: {', '.join(names)}.")
+    routes = effect.escalations
+    if len(routes) > PAGE_SIZE:
+        summary.append(
+            f"Of the {len(routes):,} routes, only those that the change affects are shown, up to {PAGE_SIZE}."
         )
+        routes = effect.changed_escalations[:PAGE_SIZE]
+    if len(effect.shifts) > MAX_LISTED:
+        summary.append(f"Of the {len(effect.shifts):,} changed shifts, the first {MAX_LISTED} are shown.")
+    return Review(
+        kind=kind,
+        summary=summary,
+        shifts=[shift_row(each, now) for each in effect.shifts[:MAX_LISTED]],
+        routes=[route_row(each) for each in routes],
+        risks=[*effect.risks, *effect.side_effects],
+        warnings=list(effect.mistakes),
+    )
 
 
-async def _invite(names: list[str], by: str) -> list[InvitationRow]:
+async def _invite(roles: Mapping[str, str], by: str) -> list[InvitationRow]:
     """Create accounts. One that exists by now is left alone, because a new invitation would delete its password."""
     identity = access().identity
     known = {each.name.casefold() for each in await people(identity.accounts)}
     return [
-        InvitationRow(
-            name=name, url=account_url(identity.settings, await identity.accounts.invite(name, "responder", by))
-        )
-        for name in names
+        InvitationRow(name=name, url=account_url(identity.settings, await identity.accounts.invite(name, role, by)))
+        for name, role in roles.items()
         if name.casefold() not in known
     ]

@@ -1,20 +1,22 @@
 """Builds the on-call page, with tabs for the schedules, the escalation steps and the people."""
 
 import reflex as rx
+from reflex.event import EventHandler
 
 from ..components.browser import Every, LocalTime
 from ..components.chrome import page
 from ..components.commands import command
-from ..components.operator import closed, field, form_dialog, may
+from ..components.operator import closed, control_form, field, form_dialog, may, problem, submit
 from ..components.panels import empty, event_button, muted, panel, placeholder, rows, tabs
 from ..ops.connection import connection
-from .editor import edit_button, editor_dialog, first_setup
+from .editor import ReportingDialog, confirmation, edit_button, editor_dialog, first_setup
 from .editor_state import UNDO
 from .escalation import escalation_tab
 from .people import people_tab
+from .reading import TABS, ChangeRow
 from .rows import EVERYBODY
 from .schedules import schedules_tab
-from .state import CONTROL, PATH, TABS, ChangeRow, InvitationRow, OnCallState
+from .state import CONTROL, PATH, InvitationRow, OnCallState
 
 LOOK_SECONDS = 5
 
@@ -56,6 +58,7 @@ def _refused() -> rx.Component:
             rx.el.strong("The last change to the routes file was rejected. The previous routes still apply."),
         ),
         rx.el.p(OnCallState.routes_problem),
+        rx.cond(OnCallState.routes_returned, rx.el.div(edit_button("Keep these routes", "keep", style="secondary"))),
         id="routes-problem",
         class_name="on-call-problems",
         role="alert",
@@ -99,11 +102,25 @@ def _tabs() -> rx.Component:
         rx.cond(OnCallState.has_routes_file, read_only),
         tabs(TABS, OnCallState.tab, f"{PATH}?tab=", "On call"),
         rx.el.div(
-            rx.el.div(shown, class_name="column"),
+            rx.el.div(shown, rx.cond(OnCallState.pages > 1, _pager()), class_name="column"),
             rx.el.div(panel("Recent changes", changes, name="changes"), class_name="column"),
             class_name="main-and-side",
         ),
         class_name="column",
+    )
+
+
+def _pager() -> rx.Component:
+    def link(label: str, number: int) -> rx.Component:
+        return rx.el.a(label, href=f"{PATH}?tab={OnCallState.tab}&page={number}", class_name="quiet-button")
+
+    page, pages = OnCallState.page, OnCallState.pages
+    return rx.el.nav(
+        rx.cond(page > 1, link("Previous page", page - 1)),
+        rx.el.span(f"Page {page} of {pages}"),
+        rx.cond(page < pages, link("Next page", page + 1)),
+        class_name="pager",
+        aria_label="Pages",
     )
 
 
@@ -113,10 +130,9 @@ def _change(row: ChangeRow) -> rx.Component:
 
 def dialogs() -> rx.Component:
     """Render the dialogs for overrides and calendars. The button that opens a dialog prefills its fields."""
-    people = rx.foreach(OnCallState.people, lambda person: rx.el.option(person.name, value=person.name))
+    people = rx.foreach(OnCallState.names, lambda name: rx.el.option(name, value=name))
     return rx.fragment(
-        form_dialog(
-            CONTROL,
+        _override_dialog(
             "override",
             "Add the override",
             OnCallState.add_override,
@@ -141,15 +157,16 @@ def dialogs() -> rx.Component:
             field("From (now if left empty)", "starts", type="datetime-local"),
             field("Until", "ends", type="datetime-local", required=True),
             field("Reason (optional)", "reason", max_length=300),
+            confirmation(OnCallState.override_warnings, "Add it anyway"),
         ),
-        form_dialog(
-            CONTROL,
+        _override_dialog(
             "remove-override",
             "Remove the override",
             OnCallState.remove_override,
             rx.el.input(type="hidden", name="id"),
             field("Person", "who", read_only=True),
             field("Time", "when", read_only=True),
+            confirmation(OnCallState.override_warnings, "Remove it anyway"),
         ),
         form_dialog(
             CONTROL,
@@ -158,4 +175,17 @@ def dialogs() -> rx.Component:
             OnCallState.reset_subscriptions,
             rx.el.p("All subscriptions stop updating, and everybody has to subscribe again with a new link."),
         ),
+    )
+
+
+def _override_dialog(name: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
+    """Render a dialog like `form_dialog`, which withdraws its request for a confirmation when it closes."""
+    cancel = rx.el.button("Cancel", type="button", class_name="quiet-button", data_closes="")
+    return ReportingDialog.create(
+        rx.el.div(rx.el.h2(title), cancel, class_name="panel-head"),
+        control_form(*fields, submit(title, CONTROL), on_submit=handler, reset=False),
+        problem(CONTROL),
+        data_dialog=name,
+        aria_label=title,
+        on_close=OnCallState.forget_warnings,
     )

@@ -23,7 +23,9 @@ class RouteRow(Value):
 
 
 def route_row(route: Escalation) -> RouteRow:
-    if not route.steps:
+    if route.waits:
+        ending = "These alerts wait until these hours end. If they still fire then, they take the next matching route."
+    elif not route.steps:
         ending = "These alerts are muted, so nobody is paged."
     elif route.rounds is None:
         ending = "The steps repeat until somebody acknowledges."

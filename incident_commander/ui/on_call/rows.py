@@ -1,13 +1,15 @@
 """Converts the schedule overview to the text that the page shows. Times are in each schedule's time zone."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from ...domain.base import Value
+from ...paging.on_call.changes import ShiftChange
 from ...paging.schedules.model import Layer
-from ...paging.schedules.wording import people_text, time_text
+from ...paging.schedules.wording import people_text, period_text, time_text
 from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview
+from ..operator import sentence
 
 _SOURCES = {"rotation": "Rotation", "ical": "Calendar", "pagerduty": "PagerDuty"}
 _DAYS = 14
@@ -58,6 +60,7 @@ class ScheduleCard(Value):
     """A schedule as the page shows it. `next.who` is empty if nobody is on call after the current turn.
 
     `replaces` prefills the override form. It is empty if people share a turn, so that the user has to choose.
+    `backup_offer` says why the rotation should get a backup of its own. It is empty if there is no such offer.
     """
 
     name: str
@@ -71,6 +74,7 @@ class ScheduleCard(Value):
     layers: list[LayerRow]
     overrides: list[OverrideRow]
     replaces: str
+    backup_offer: str
     problems: list[str]
     calendar_url: str
 
@@ -84,14 +88,21 @@ class RecipientRow(Value):
     calendar_url: str
 
 
-def card_of(schedule: ScheduleOverview, layers: Sequence[Layer], people: Sequence[str]) -> ScheduleCard:
-    """Convert a schedule to the card that the page shows. A person's place in `people` determines their colour."""
+def card_of(
+    schedule: ScheduleOverview, layers: Sequence[Layer], people: Mapping[str, int], offers: Mapping[str, str]
+) -> ScheduleCard:
+    """Convert a schedule to the card that the page shows.
+
+    Args:
+        people: The place of each person in the routes file, which determines their colour.
+        offers: The result of `backup_offers`.
+    """
     zone, now = ZoneInfo(schedule.time_zone), schedule.now.start
     midnight = now.astimezone(zone).replace(hour=0, minute=0, second=0, microsecond=0)
     days = [midnight + timedelta(days=number) for number in range(_DAYS + 1)]
     return ScheduleCard(
         name=schedule.name,
-        source=_SOURCES[schedule.kind],
+        source=f"The next person in {schedule.backup_of}" if schedule.backup_of else _SOURCES[schedule.kind],
         zone=schedule.time_zone,
         now=_turn(schedule.now, zone, now),
         next=_turn(schedule.next, zone, now) if schedule.next else TurnRow(),
@@ -109,6 +120,7 @@ def card_of(schedule: ScheduleOverview, layers: Sequence[Layer], people: Sequenc
             for each in schedule.overrides
         ],
         replaces="" if any(len(turn.people) > 1 for turn in schedule.two_weeks) else EVERYBODY,
+        backup_offer=_backup_offer(offers[schedule.name]) if schedule.name in offers else "",
         problems=list(schedule.problems),
         calendar_url=schedule.calendar_url,
     )
@@ -121,11 +133,24 @@ def recipient_row(recipient: RecipientOverview, account: str = "", expired: Sequ
     return RecipientRow(name=recipient.name, services=services, problem=problem, calendar_url=recipient.calendar_url)
 
 
-def _bar(turn: OnCallTurn, zone: ZoneInfo, now: datetime, midnight: datetime, people: Sequence[str]) -> ShiftBar:
+def shift_row(change: ShiftChange, now: datetime) -> TurnRow:
+    """Convert a changed shift to the row that the preview shows."""
+    who = f"{change.schedule}: {people_text(change.after)} instead of {people_text(change.before)}"
+    when = period_text(change.start, change.end, ZoneInfo(change.time_zone), now)
+    return TurnRow(who=who, when=sentence(when), is_gap=not change.after)
+
+
+def _backup_offer(twin: str) -> str:
+    if twin:
+        return f"The backup comes from a separate rotation, {twin}, so an override can make somebody their own backup."
+    return "The next person in this rotation can be its backup."
+
+
+def _bar(turn: OnCallTurn, zone: ZoneInfo, now: datetime, midnight: datetime, people: Mapping[str, int]) -> ShiftBar:
     def percent(at: datetime | None) -> float:
         return 100 if at is None else min(100, round((at.astimezone(zone) - midnight) / timedelta(days=_DAYS) * 100, 1))
 
-    left, colour = percent(turn.start), str(people.index(turn.people[0]) % _COLOURS) if turn.people else "gap"
+    left, colour = percent(turn.start), str(people.get(turn.people[0], 0) % _COLOURS) if turn.people else "gap"
     width = f"{percent(turn.end) - left:.1f}%"
     return ShiftBar(turn=_turn(turn, zone, now), left=f"{left}%", width=width, colour=colour)
 

@@ -38,6 +38,7 @@ def _card(card: ScheduleCard) -> rx.Component:
         ),
         timeline(card),
         rows(card.problems, rx.el.li, class_name="on-call-problems"),
+        rx.cond(OnCallState.may_edit & (card.backup_offer != ""), _backup_offer(card)),
         rows(card.overrides, _override, heading=rx.el.h3("Overrides"), class_name="rows overrides"),
         rows(card.layers, _layer, heading=_layers_heading(card)),
         expandable("The coming week", rows(card.week, lambda turn: _turn(card, turn), class_name="rows week")),
@@ -46,6 +47,11 @@ def _card(card: ScheduleCard) -> rx.Component:
         aria_label=card.name,
         data_schedule=card.name,
     )
+
+
+def _backup_offer(card: ScheduleCard) -> rx.Component:
+    button = edit_button("Use the next person as the backup", "backup", card.name)
+    return rx.el.div(muted(card.backup_offer), button, class_name="backup-offer")
 
 
 def _headline(label: str, turn: TurnRow) -> rx.Component:

@@ -10,36 +10,27 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from ...domain.base import Value, utc_now
 from ...domain.matchers import parse_matchers
-from ...onboarding.routes_editor import RoutesEditor
+from ...paging.on_call.changes import Unconfirmed
 from ...paging.on_call.overrides import OverrideAsked
 from ...paging.on_call.subscriptions import reset_subscriptions
-from ...paging.routes.preview import escalation_for, escalations
+from ...paging.routes.preview import escalation_for
 from ...paging.schedules.wording import time_text
 from ...store import DatabaseClosed
 from ...views.on_call.forms.fields import FormField
-from ...views.on_call.forms.start import START_FIELDS
-from ...views.on_call.overview import overview, service_of
+from ...views.on_call.overview import service_of
 from ...views.operations import Operations
 from ..hosting.links import server_url
 from ..operator import CALLER, TOAST, OperatorState, act, sentence
 from ..services import NotRunning, running
+from .reading import ChangeRow, read_page
 from .route_rows import RouteRow, route_row
-from .rows import EVERYBODY, RecipientRow, ScheduleCard, card_of, recipient_row
+from .rows import EVERYBODY, RecipientRow, ScheduleCard
 
 PATH = "/ops/on-call"
-TABS = {"schedules": "Schedules", "escalation": "Escalation", "people": "People"}
 CONTROL = f"{TOAST}on-call"
 TEST = "test page:"
 """The name prefix of the control that sends a test page. The recipient's name is appended to the prefix."""
 Form = dict[str, str]
-
-
-class ChangeRow(Value):
-    """A change to the overrides or the routes. `at` is in ISO 8601."""
-
-    at: str
-    title: str
-    detail: str
 
 
 class InvitationRow(Value):
@@ -64,12 +55,20 @@ class OnCallState(OperatorState):
         trouble: The error from the last attempt to read the schedules. It is empty if that attempt succeeded.
         may_edit: Whether the viewer is an admin, and no routes file takes precedence.
         first_fields: The fields of the form for a team without routes.
-        found: The route of the alert that the viewer asked about.
+        found: The routes of the alert that the viewer asked about.
+        names: The names of all people. The other lists hold only the entries of the current page.
+        routes_returned: Whether old saved routes apply again, because the routes file was unset.
+        override_warnings: The effects of an override's addition or removal that the viewer is asked to confirm.
     """
 
     ready: bool = False
     trouble: str = ""
     tab: str = "schedules"
+    page: int = 1
+    pages: int = 1
+    names: list[str] = []
+    override_warnings: list[str] = []
+    routes_returned: bool = False
     has_routes_file: bool = False
     has_routes: bool = False
     may_edit: bool = False
@@ -102,16 +101,21 @@ class OnCallState(OperatorState):
             labels = parse_matchers([str(form.get("labels") or "")])
             if any(each.operator != "=" for each in labels):
                 raise ValueError("an alert's label has exactly one value")
-            route = escalation_for(routing, {each.label: each.value for each in labels}, utc_now())
+            routes = escalation_for(routing, {each.label: each.value for each in labels}, utc_now())
         except ValueError as error:
             self.found_note = f"Write the labels as name=value, with commas between them. {sentence(str(error))}."
             return
-        self.found = [route_row(route)] if route else []
-        self.found_note = "Silenced alerts page nobody." if route else "Low-severity alerts page nobody."
+        self.found = [route_row(each) for each in routes]
+        self.found_note = "Silenced alerts page nobody." if routes else "Low-severity alerts page nobody."
 
     @rx.event()
     def hide_invitations(self) -> None:
         self.invitations = []
+
+    @rx.event()
+    def forget_warnings(self) -> None:
+        """Withdraw the confirmation that an override's dialog asks for, because the dialog has closed."""
+        self.override_warnings = []
 
     @rx.event(background=True)
     async def add_override(self, form: Form) -> None:
@@ -125,7 +129,9 @@ class OnCallState(OperatorState):
             if form["replaces"] not in ("", EVERYBODY):
                 asked["replaces"] = form["replaces"]
             times = {"starts_at": _moment(form["starts"], zone), "ends_at": _moment(form["ends"], zone)}
-            added = await operations.overrides.add(by, OverrideAsked.model_validate(asked | times))
+            added = await operations.overrides.add(
+                by, OverrideAsked.model_validate(asked | times), _confirmed(self, form)
+            )
             period = f"from {time_text(added.starts_at, zone)} to {time_text(added.ends_at, zone)}"
             return f"{added.person} is on call for {added.schedule}{added.in_place_of} {period}."
 
@@ -135,7 +141,8 @@ class OnCallState(OperatorState):
     async def remove_override(self, form: Form) -> None:
 
         async def change(operations: Operations, by: str, form: Form) -> str:
-            return f"The override for {(await operations.overrides.remove(by, form['id'])).person} was removed."
+            removed = await operations.overrides.remove(by, form["id"], _confirmed(self, form))
+            return f"The override for {removed.person} was removed."
 
         await _apply(self, CONTROL, form, change)
 
@@ -169,52 +176,19 @@ class OnCallState(OperatorState):
 
     async def _read(self) -> None:
         try:
-            operations = running().operations
-            notifications, rights, server = operations.notifications, CALLER.get().rights, server_url(self.router)
-            may_edit = rights.has("administer") and not notifications.has_routes_file
-            saved = await RoutesEditor(operations.database, notifications).current() if may_edit else None
-            found = await overview(operations.database, notifications, server, utc_now())
+            query = self.router.url.query_parameters
+            shown = await read_page(running().operations, CALLER.get().rights, server_url(self.router), query)
         except NotRunning as error:
             self.trouble = f"{sentence(str(error))}."
             return
         except (SQLAlchemyError, DatabaseClosed) as error:
             self.trouble = f"The database query failed: {type(error).__name__}."
             return
-        routing, tab = notifications.routing, self.router.url.query_parameters.get("tab")
-        people, schedules = (routing.file.people, routing.file.schedules) if routing.file else ({}, {})
-        accounts = {name: each.account for name, each in people.items()} if rights.has("administer") else {}
-        routes = [route_row(each) for each in escalations(routing, utc_now())] if rights.has("read") else []
-        expired = {
-            name: [one.name for one in operations.personal_channels.expired(each.account)]
-            for name, each in people.items()
-        }
-        shown = {
-            "tab": tab if tab in TABS else "schedules",
-            "has_routes": found.has_routes,
-            "may_edit": may_edit,
-            "may_undo": bool(saved and saved.undoable),
-            "revision": saved.revision if saved else 0,
-            "export_url": f"{server}/api/on-call/routes/export",
-            "first_fields": START_FIELDS if may_edit and not found.has_routes else [],
-            "routes": routes,
-            **({} if routes == self.routes else {"found": [], "found_note": ""}),
-            **({} if may_edit else {"invitations": []}),
-            "ready": True,
-            "trouble": "",
-            "has_routes_file": found.has_routes_file,
-            "routes_problem": found.routes_problem,
-            "routes_warnings": [
-                each for each in (*found.unreachable, found.routes_difference, *found.routes_warnings) if each
-            ],
-            "schedules": [card_of(each, schedules[each.name].layers, list(people)) for each in found.schedules],
-            "people": [
-                recipient_row(each, accounts.get(each.name, ""), expired.get(each.name, ())) for each in found.people
-            ],
-            "channels": [recipient_row(each) for each in found.channels],
-            "changes": [
-                ChangeRow(at=f"{each.at:%FT%TZ}", title=each.title, detail=each.detail) for each in found.changes
-            ],
-        }
+        shown |= {"ready": True, "trouble": ""}
+        if shown["routes"] != self.routes:
+            shown |= {"found": [], "found_note": ""}
+        if not shown["may_edit"]:
+            shown["invitations"] = []
         if shown["changes"] != self.changes:  # a result must not seem to be about a channel that was added since
             shown["tests"] = []
         for name, value in shown.items():
@@ -226,12 +200,24 @@ async def _apply(
     state: OnCallState, control: str, form: Form, change: Callable[[Operations, str, Form], Awaitable[str]]
 ) -> None:
     async def work(operations: Operations, by: str) -> str:
-        notice = await change(operations, by, defaultdict(str, {name: str(each or "") for name, each in form.items()}))
+        answers = defaultdict(str, {name: str(each or "") for name, each in form.items()})
+        try:
+            notice = await change(operations, by, answers)
+        except Unconfirmed as error:
+            async with state:
+                state.override_warnings = list(error.reasons)
+            raise ValueError("nothing has changed yet. Confirm the effects above to continue.") from None
         async with state:
+            state.override_warnings = []
             await state._read()
         return notice
 
     await act(state, control, work)
+
+
+def _confirmed(state: OnCallState, form: Form) -> list[str]:
+    """Return the warnings that the viewer was shown, if they have ticked the box below them."""
+    return list(state.override_warnings) if form["confirm"] else []
 
 
 def _moment(written: str, zone: ZoneInfo) -> datetime | None:

@@ -29,7 +29,8 @@ def calendar_of(on_call: OnCall, schedule: str, person: str, now: datetime) -> b
     today = now.replace(hour=0, minute=0, second=0, microsecond=0)
     for name in [schedule] if schedule else on_call.schedules:
         turns = _whole_turns(on_call, name, today - BEHIND, today + EXPORTED)
-        for who in [person] if person else on_call.people:
+        scheduled = dict.fromkeys(each for turn in turns for each in turn.people)
+        for who in [person] if person else on_call.in_order(scheduled):
             for start, end in _shifts(turns, who, on_call.event_starts(name, who)):
                 if end <= today - BEHIND:
                     continue

@@ -4,19 +4,27 @@ from datetime import datetime, timedelta
 from typing import Literal
 from urllib.parse import urlencode
 
+from pydantic import Field
+
 from ...agents.event_text import event_text
 from ...domain.base import UtcDatetime, Value
 from ...domain.event import INSTALLATION, EventKind
 from ...domain.override import Override
+from ...paging.on_call.backups import missing_backups
+from ...paging.on_call.outlook import Outlook, snapshot
 from ...paging.on_call.roster import WEEK, OnCall
-from ...paging.on_call.subscriptions import subscription_keys
+from ...paging.on_call.subscriptions import SubscriptionKeys, subscription_keys
+from ...paging.on_call.threads import computed
 from ...paging.routes.routing import Routing
+from ...paging.schedules.model import Schedule
 from ...paging.schedules.shifts import AHEAD
 from ...paging.service import Notifications
 from ...store import Database
 
 SUBSCRIPTION_PATH = "/api/on-call/subscription.ics"
 MOST_CHANGES = 10
+MAX_LISTED = 1000
+"""How many schedules, people and shared channels one overview lists, of each."""
 TWO_WEEKS = timedelta(days=14)
 _CHANGES: tuple[EventKind, ...] = ("override.set", "override.removed", "routes.changed")
 
@@ -42,12 +50,14 @@ class ScheduleOverview(Value):
         next: The next turn in which somebody is on call. It is null if there is no such turn within 35 days.
         week: The turns of the coming seven days, beginning with `now`.
         two_weeks: The turns of the coming 14 days, beginning with `now`.
+        backup_of: The rotation whose backup this schedule is, if any.
         overrides: The current and future overrides.
         calendar_url: The URL at which calendar apps can subscribe to the schedule. The URL does not require sign-in.
     """
 
     name: str
     kind: Literal["rotation", "ical", "pagerduty"]
+    backup_of: str = Field(default="", exclude_if=lambda name: not name)
     time_zone: str
     now: OnCallTurn
     next: OnCallTurn | None
@@ -90,6 +100,8 @@ class OnCallOverview(Value):
         routes_warnings: The patterns in the routes that probably cannot match, with what to write instead.
         unreachable: A warning for each person who has no channel, but is in a route or is on call within a week.
         changes: The changes to the overrides and to the saved routes, newest first.
+        missing_backups: A warning for each listed schedule whose backup is on call too, or is away, within a week.
+        next_offset: The `offset` at which the schedules, people or shared channels continue, if there are more.
     """
 
     has_routes_file: bool = False
@@ -102,39 +114,55 @@ class OnCallOverview(Value):
     people: tuple[RecipientOverview, ...] = ()
     channels: tuple[RecipientOverview, ...] = ()
     changes: tuple[OverrideChange, ...] = ()
+    missing_backups: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
+    next_offset: int | None = Field(default=None, exclude_if=lambda offset: offset is None)
 
 
-async def overview(database: Database, notifications: Notifications, server: str, now: datetime) -> OnCallOverview:
-    """Return the on-call overview as of `now`. `server` is the URL of the API, which is used to build calendar URLs."""
-    routing, difference = notifications.routing, await notifications.routes_difference()
-    if routing.file is None or routing.on_call is None:
-        return OnCallOverview(routes_problem=notifications.routes_problem, routes_difference=difference)
+async def overview(
+    database: Database, notifications: Notifications, server: str, now: datetime, part: slice = slice(0, MAX_LISTED)
+) -> OnCallOverview:
+    """Return the on-call overview as of `now`.
+
+    Args:
+        server: The URL of the API, which is used to build calendar URLs.
+        part: Which of the schedules, people and shared channels to list.
+    """
+    difference = await notifications.routes_difference()
+    found = OnCallOverview(routes_problem=notifications.routes_problem, routes_difference=difference)
+    if notifications.routing.file is None:
+        return found
     keys = await subscription_keys(database)
     async with database.read() as unit:
         events = await unit.ledger.newest_of(INSTALLATION, _CHANGES, MOST_CHANGES)
+    texts = ((event, event_text(event)) for event in sorted(events, key=lambda event: -event.sequence))
+    changes = tuple(OverrideChange(at=each.occurred_at, title=text.title, detail=text.detail) for each, text in texts)
+    routing = snapshot(notifications.routing)
+    return await computed(lambda: _with_routes(found.updated({"changes": changes}), routing, keys, server, now, part))
 
+
+def _with_routes(
+    found: OnCallOverview, routing: Routing, keys: SubscriptionKeys, server: str, now: datetime, part: slice
+) -> OnCallOverview:
     def url(schedule: str = "", person: str = "") -> str:
         named = {"schedule": schedule} if schedule else {"person": person}
         return f"{server}{SUBSCRIPTION_PATH}?{urlencode(named | {'key': keys.of(schedule, person)})}"
 
     on_call, file = routing.on_call, routing.file
-    if file is None:  # the first change was undone in the meantime
+    if file is None or on_call is None:  # the first change was undone in the meantime
         return OnCallOverview()
-    texts = ((event, event_text(event)) for event in sorted(events, key=lambda event: -event.sequence))
-    return OnCallOverview(
-        has_routes_file=not routing.is_saved,
-        has_routes=True,
-        routes_problem=notifications.routes_problem,
-        routes_difference=difference,
-        routes_warnings=routing.file.warnings,
-        unreachable=routing.unreachable(now),
-        schedules=tuple(_schedule(on_call, name, url(schedule=name), now) for name in on_call.schedules),
-        people=tuple(_recipient(routing, name, url(person=name) if file.schedules else "") for name in file.people),
-        channels=tuple(_recipient(routing, name, "") for name in file.channels),
-        changes=tuple(
-            OverrideChange(at=each.occurred_at, title=text.title, detail=text.detail) for each, text in texts
-        ),
-    )
+    schedules, people, channels = (list(each) for each in (file.schedules, file.people, file.channels))
+    listed = {
+        "has_routes_file": not routing.is_saved,
+        "has_routes": True,
+        "routes_warnings": file.warnings,
+        "unreachable": routing.unreachable(now),
+        "schedules": tuple(_schedule(on_call, name, url(schedule=name), now) for name in schedules[part]),
+        "people": tuple(_recipient(routing, name, url(person=name) if schedules else "") for name in people[part]),
+        "channels": tuple(_recipient(routing, name, "") for name in channels[part]),
+        "missing_backups": tuple(missing_backups(Outlook(routing, now, now, now + WEEK), set(schedules[part]))),
+        "next_offset": part.stop if part.stop < max(map(len, (schedules, people, channels))) else None,
+    }
+    return found.updated(listed)
 
 
 def _schedule(on_call: OnCall, name: str, calendar_url: str, now: datetime) -> ScheduleOverview:
@@ -152,7 +180,8 @@ def _schedule(on_call: OnCall, name: str, calendar_url: str, now: datetime) -> S
     overrides = (each for each in on_call.overrides if each.schedule == name and each.ends_at > now)
     return ScheduleOverview(
         name=name,
-        kind="rotation" if schedule.layers else "ical" if schedule.ical else "pagerduty",
+        kind=_kind(schedule),
+        backup_of=schedule.backup_of,
         time_zone=on_call.zone(name).key,
         now=turns[0],
         next=next((turn for turn in turns[1:] if turn.people), None),
@@ -163,6 +192,12 @@ def _schedule(on_call: OnCall, name: str, calendar_url: str, now: datetime) -> S
         problems=on_call.problems(name, now),
         calendar_url=calendar_url,
     )
+
+
+def _kind(schedule: Schedule) -> Literal["rotation", "ical", "pagerduty"]:
+    if schedule.ical:
+        return "ical"
+    return "pagerduty" if schedule.pagerduty else "rotation"
 
 
 def _recipient(routing: Routing, name: str, calendar_url: str) -> RecipientOverview:

@@ -203,6 +203,6 @@ def test_the_first_rotation_has_begun_and_the_next_in_turn_is_the_backup(rotatio
     people = {"name-1": "ana", "url-1": "json://127.0.0.1:9", "name-2": "ben", "url-2": "json://127.0.0.1:9"}
     FORMS["start"](draft, "").submit(people | {"invite": "on", "rotation": rotation, "zone": "Europe/Berlin"})
     file = RoutingFile.model_validate(draft.routes)
-    (backup,) = file.schedules["secondary"].layers
-    assert (file.routes[0].then, backup.everybody, str(backup.start)) == (("secondary",), ("ben", "ana"), start)
+    assert (file.routes[-1].then, file.schedules["secondary"].backup_of) == (("secondary",), "primary")
+    assert str(file.schedules["primary"].layers[0].start) == start
     assert ([each.account for each in file.people.values()], draft.invited) == (["Ana", "ben"], ["ben"])

@@ -37,7 +37,8 @@ async def test_the_newest_override_is_used_by_every_worker_until_it_is_removed(t
     await load_overrides(team.commander.database, other)
     now, revision = utc_now(), other.revision
     assert [turn.people[0] for turn in other.turns("shop", now, now + timedelta(1))] == ["cleo", "ben", "cleo", "ana"]
-    assert (await team.operator.delete(f"{PATH}/{first['id']}")).json() == first
+    removed = (await team.operator.delete(f"{PATH}/{first['id']}")).json()
+    assert removed | {"warnings": []} == first | {"warnings": []}
     await load_overrides(team.commander.database, other)
     assert (other.people_of("shop", now), other.revision) == (("ana",), revision + 1)
     assert_refused(await team.operator.delete(f"{PATH}/{first['id']}"), 404, "override_id")

@@ -5,11 +5,15 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Literal
 
+from pydantic import ValidationError
+
 from ....access.overview import Person
 from ....domain.base import Value
 from ....onboarding.routes_editor import LONGEST_NAME
 from ....paging.routes.documents import Document
 from ....paging.routes.routing_file import RoutingError
+from ....paging.schedules.model import Schedule
+from ....paging.schedules.rotation import start_that_keeps_turn
 
 URL_EXAMPLE = "ntfys://ntfy.example.com/topic"
 
@@ -22,7 +26,10 @@ class Option(Value):
 
 
 class FormField(Value):
-    """A field and its current value. An empty `zone` field is filled with the browser's time zone."""
+    """A field and its current value. An empty `zone` field is filled with the browser's time zone.
+
+    A checkbox is ticked if its value is `on`.
+    """
 
     name: str
     label: str
@@ -59,12 +66,14 @@ class Draft:
 
     Attributes:
         invited: The names of the accounts to create when the change is saved.
+        approvers: Those of them that get the approver role. The others become responders.
     """
 
     routes: Document
     accounts: list[Person]
     now: datetime
     invited: list[str] = field(default_factory=list)
+    approvers: set[str] = field(default_factory=set)
 
     def section(self, key: str) -> Document:
         """Return the people, the channels or the schedules."""
@@ -84,14 +93,27 @@ class Draft:
             raise RoutingError(f"the name {name} is already in use; choose another one")
         return name
 
-    def account_for(self, name: str) -> str:
+    def account_for(self, name: str, *, may_approve: bool) -> str:
         """Return the account with a person's name. If there is none, it is created when the change is saved."""
         known = next((each for each in self.accounts if each.name.casefold() == name.casefold()), None)
         if known is None:
             self.invited.append(name)
+            self.approvers |= {name} if may_approve else set()
         elif known.status == "revoked":
             raise RoutingError(f"the access of {known.name} was revoked; invite them again on the Account page")
         return known.name if known else name
+
+    def set_turns(self, schedule: Document, number: int, turns: list[list[str]]) -> None:
+        """Replace the people of the layer with this index. If somebody joins or leaves, the current turn goes on."""
+        layer, before = schedule["layers"][number], Schedule.model_validate(schedule)
+        layer["people"] = turns
+        try:
+            after = Schedule.model_validate(schedule)
+        except ValidationError:  # the preview reports it, with its place in the routes
+            return
+        old, new = before.layers[number], after.layers[number]
+        if len(old.people) != len(new.people) or set(old.everybody) != set(new.everybody):
+            layer["start"] = start_that_keeps_turn(before, after, number, self.now).isoformat()
 
     def remove(self, key: str, name: str) -> None:
         """Remove a person, a channel or a schedule, and take it out of the steps of all routes."""

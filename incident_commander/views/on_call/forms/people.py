@@ -4,8 +4,12 @@ from ....paging.routes.documents import Document
 from ....paging.routes.routing_file import RoutingError
 from .fields import URL_EXAMPLE, Answers, Draft, Form, FormField, listed, number, select
 
-_INVITE = "/invite"
-"""The choice that creates an account. No account has a slash in its name."""
+_INVITE_APPROVER = "/invite approver"
+_INVITATIONS = {
+    _INVITE_APPROVER: "Invite them as an approver, who may approve fixes",
+    "/invite": "Invite them as a responder, who may not approve fixes",
+}
+"""The choices that create an account. No account has a slash in its name."""
 
 
 def person_form(draft: Draft, name: str) -> Form:
@@ -13,12 +17,12 @@ def person_form(draft: Draft, name: str) -> Form:
     person: Document = draft.section("people")[name] if name else {"notify": []}
     contacts = [{"notify": person["notify"]}, *person.get("then", ())]
     accounts = dict.fromkeys((person.get("account", ""), *(e.name for e in draft.accounts if e.status != "revoked")))
-    choices = [("", "No account"), (_INVITE, "Invite them as a responder"), *((e, e) for e in accounts if e)]
+    choices = [("", "No account"), *_INVITATIONS.items(), *((e, e) for e in accounts if e)]
     fields = [
         *(() if name else (FormField(name="name", label="Name", required=True, wide=True),)),
         *_removals(contacts),
         FormField(name="url", label="Add a channel URL" if name else "Channel URL", example=URL_EXAMPLE, wide=True),
-        select("account", "Account", person.get("account", "") if name else _INVITE, choices),
+        select("account", "Account", person.get("account", "") if name else _INVITE_APPROVER, choices, wide=True),
         FormField(name="names", label="Other names in calendars", value=", ".join(person.get("names", ())), wide=True),
     ]
     if person["notify"]:
@@ -35,7 +39,7 @@ def person_form(draft: Draft, name: str) -> Form:
         first, *later = [each for each in kept if each["notify"]] or [kept[0]]
         person.update(notify=first["notify"], then=later)
         answers.copy_to(person, names=listed)
-        person["account"] = draft.account_for(own) if answers["account"] == _INVITE else answers["account"]
+        person["account"] = _account(draft, own, answers["account"])
         draft.section("people")[own] = person
 
     return Form(f"Edit {name}" if name else "Add a person", fields, apply, is_removable=bool(name))
@@ -64,11 +68,7 @@ def removal_of_person(draft: Draft, name: str) -> Form:
     def apply(_: Answers) -> None:
         draft.remove("people", name)
         for title, schedule in draft.section("schedules").items():
-            for layer in schedule.get("layers", ()):
-                turns = ([turn] if isinstance(turn, str) else turn for turn in layer["people"])
-                layer["people"] = [left for turn in turns if (left := [each for each in turn if each != name])]
-                if not layer["people"]:
-                    raise RoutingError(f"{name} is the only person in a layer of {title}; change that layer first")
+            _leave_layers(draft, title, schedule, name)
 
     return Form(f"Remove {name}", [], apply)
 
@@ -76,6 +76,20 @@ def removal_of_person(draft: Draft, name: str) -> Form:
 def removal_of_channel(draft: Draft, name: str) -> Form:
     """Return the change that removes a shared channel, also from routes."""
     return Form(f"Remove {name}", [], lambda _: draft.remove("channels", name))
+
+
+def _account(draft: Draft, name: str, choice: str) -> str:
+    return draft.account_for(name, may_approve=choice == _INVITE_APPROVER) if choice in _INVITATIONS else choice
+
+
+def _leave_layers(draft: Draft, title: str, schedule: Document, name: str) -> None:
+    for index, layer in enumerate(schedule.get("layers", ())):
+        turns = [[turn] if isinstance(turn, str) else turn for turn in layer["people"]]
+        remaining = [left for turn in turns if (left := [each for each in turn if each != name])]
+        if not remaining:
+            raise RoutingError(f"{name} is the only person in a layer of {title}; change that layer first")
+        if remaining != turns:
+            draft.set_turns(schedule, index, remaining)
 
 
 def _removals(contacts: list[Document]) -> list[FormField]:

@@ -61,6 +61,11 @@ def import_form(draft: Draft, _: str) -> Form:
     return Form("Import a routes file", [FormField(name="toml", label=label, kind="lines", required=True)], apply)
 
 
+def keeping_form(_draft: Draft, _subject: str) -> Form:
+    """Return the change that saves the routes as they are, which ends the warning that they may be out of date."""
+    return Form("Keep these routes", [], lambda _: None)
+
+
 def _conditions(route: Document, position: str, positions: int) -> list[FormField]:
     def condition(key: str, label: str, example: str, separator: str = ", ") -> FormField:
         value = separator.join(route.get(key, ()))

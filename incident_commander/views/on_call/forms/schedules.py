@@ -7,6 +7,7 @@ from ....paging.routes.routing_file import RoutingError
 from .fields import Answers, Draft, Form, FormField, heading, listed, number, select
 
 HOURS_EXAMPLE = "Mon-Fri 09:00-17:00 Europe/Berlin"
+_PEOPLE_IN_EXAMPLE = 10
 _GAPS = (("", "Warn when nobody is on call"), ("planned", "Do not warn about gaps"))
 
 
@@ -44,6 +45,8 @@ def layer_form(draft: Draft, subject: str) -> Form:
     layer: Document = layers[place - 1] if place else {}
 
     def apply(answers: Answers) -> None:
+        if place and "people" in answers.changed and answers.changed.isdisjoint(("start", "rotation", "every")):
+            draft.set_turns(draft.section("schedules")[name], place - 1, _turns(answers["people"]))
         _layer(layer, answers)
         layers.extend(() if place else (layer,))
 
@@ -52,8 +55,14 @@ def layer_form(draft: Draft, subject: str) -> Form:
 
 
 def removal_of_schedule(draft: Draft, name: str) -> Form:
-    """Return the change that removes a schedule, also from routes."""
-    return Form(f"Remove {name}", [], lambda _: draft.remove("schedules", name))
+    """Return the change that removes a schedule and its backup, also from routes."""
+
+    def apply(_: Answers) -> None:
+        backups = [key for key, each in draft.section("schedules").items() if each.get("backup_of") == name]
+        for each in (name, *backups):
+            draft.remove("schedules", each)
+
+    return Form(f"Remove {name}", [], apply)
 
 
 def removal_of_layer(draft: Draft, subject: str) -> Form:
@@ -69,10 +78,10 @@ def _place(draft: Draft, subject: str) -> tuple[int, str, list[Document]]:
 def _layer_fields(draft: Draft, layer: Document) -> list[FormField]:
     turns = ", ".join(turn if isinstance(turn, str) else " + ".join(turn) for turn in layer.get("people", ()))
     start = layer.get("start", f"{draft.now - timedelta(days=1):%F}")  # yesterday, so that somebody is on call now
-    everybody, hours = ", ".join(draft.section("people")), "; ".join(layer.get("hours", ()))
+    example, hours = ", ".join(list(draft.section("people"))[:_PEOPLE_IN_EXAMPLE]), "; ".join(layer.get("hours", ()))
     label = "People in order, separated by commas (ana + ben means both are on call)"
     return [
-        FormField(name="people", label=label, value=turns, example=everybody, wide=True),
+        FormField(name="people", label=label, value=turns, example=example, wide=True),
         select("rotation", "Rotation", layer.get("rotation", "weekly"), (("weekly", "Weekly"), ("daily", "Daily"))),
         FormField(name="every", label="Weeks or days per turn", kind="number", value=str(layer.get("every", 1))),
         FormField(name="start", label="First day", kind="date", value=start),
@@ -82,8 +91,12 @@ def _layer_fields(draft: Draft, layer: Document) -> list[FormField]:
     ]
 
 
+def _turns(written: str) -> list[list[str]]:
+    return [listed(turn, "+") for turn in listed(written)]
+
+
 def _layer(layer: Document, answers: Answers) -> Document:
     answers.copy_to(layer, rotation=str, every=number, start=str, handover=str, end=str)
-    answers.copy_to(layer, people=lambda turns: [listed(turn, "+") for turn in listed(turns)])
+    answers.copy_to(layer, people=_turns)
     answers.copy_to(layer, hours=lambda hours: listed(hours, ";"))
     return layer

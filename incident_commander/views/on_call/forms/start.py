@@ -1,4 +1,4 @@
-"""The form for a team without routes: who is on call, how often they rotate, and who is the backup."""
+"""The form for a team without routes: who is on call, who may approve, how they rotate, and who is the backup."""
 
 from datetime import timedelta
 from zoneinfo import ZoneInfo
@@ -13,6 +13,8 @@ from .fields import URL_EXAMPLE, Answers, Draft, Form, FormField, heading, selec
 _ROWS = (1, 2, 3)
 _HANDOVER_HOUR = 9
 _ROTATIONS = (("weekly", "Mondays, 09:00"), ("daily", "Daily, 09:00"))
+_WARNINGS = (("wait", "Wait for Mon-Fri 09:00-17:00"), ("page", "Page at any time"))
+_OUTSIDE_WORKING_HOURS = ("Mon-Thu 17:00-09:00", "Fri 17:00-Mon 09:00")
 START_FIELDS = [
     heading("Who is on call?"),
     *(
@@ -23,44 +25,61 @@ START_FIELDS = [
             FormField(name=f"url-{row}", label=f"Channel URL {row}", example=URL_EXAMPLE, required=row == 1),
         )
     ),
-    FormField(name="invite", label="Invite each person to an account, so that they can sign in", kind="checkbox"),
-    heading("How often do they rotate?"),
+    heading("When are they paged?"),
     select("rotation", "Handover", "weekly", _ROTATIONS),
     FormField(name="zone", label="Time zone", kind="zone", required=True),
+    select("warnings", "Warnings (medium severity)", "wait", _WARNINGS),
     heading("Who is the backup?"),
     FormField(name="name-backup", label="Backup (default: next person in the rotation)", example="Name"),
     FormField(name="url-backup", label="Backup's URL (if not listed above)", example=URL_EXAMPLE),
+    heading("Who may sign in and approve fixes?"),
+    FormField(name="invite", label="Invite each person to an account, so that they can sign in", kind="checkbox"),
+    *(
+        FormField(name=f"approves-{row}", label=f"Person {row} may approve", kind="checkbox", value="on")
+        for row in _ROWS
+    ),
+    FormField(name="approves-backup", label="The backup may approve", kind="checkbox", value="on"),
 ]
 
 
 def start_form(draft: Draft, _: str) -> Form:
     """Return the form that creates the people, a rotation and a route that escalates to a backup."""
 
-    def add_person(answers: Answers, row: int | str) -> str:
-        name, url = draft.new_name(answers[f"name-{row}"]), answers[f"url-{row}"]
-        if not url:
-            raise RoutingError(f"enter a channel URL for {name}, so that they can be paged")
-        draft.section("people")[name] = {"notify": url, "account": draft.account_for(name) if answers["invite"] else ""}
-        return name
-
     def apply(answers: Answers) -> None:
         if draft.routes.get("routes"):
             raise RoutingError("on-call is already set up; reload the page")
-        people = [add_person(answers, row) for row in _ROWS if answers[f"name-{row}"] or answers[f"url-{row}"]]
+        people = [_add_person(draft, answers, row) for row in _ROWS if answers[f"name-{row}"] or answers[f"url-{row}"]]
         zone = ZoneInfo(TypeAdapter(Zone).validate_python(answers["zone"]))
         day = (draft.now.astimezone(zone) - timedelta(hours=_HANDOVER_HOUR)).date()
         start = day - timedelta(days=day.weekday() if answers["rotation"] == "weekly" else 0)
-
-        def schedule(turns: list[str]) -> Document:
-            layer = {"people": turns, "rotation": answers["rotation"], "start": start.isoformat()}
-            return {"time_zone": zone.key, "layers": [layer]}
-
-        draft.section("schedules")["primary"] = schedule(people)
-        backup = [name for name in people if name.casefold() == answers["name-backup"].casefold()]
-        if not backup and (answers["name-backup"] or answers["url-backup"]):
-            backup = [add_person(answers, "backup")]
-        elif not backup and len(people) > 1:
-            draft.section("schedules")["secondary"], backup = schedule([*people[1:], people[0]]), ["secondary"]
-        draft.routes["routes"] = [{"notify": "primary", "then": backup}]
+        layer = {"people": people, "rotation": answers["rotation"], "start": start.isoformat()}
+        draft.section("schedules")["primary"] = {"time_zone": zone.key, "layers": [layer]}
+        waiting = [] if answers["warnings"] == "page" else [_waiting_route(zone)]
+        draft.routes["routes"] = [*waiting, {"notify": "primary", "then": _add_backup(draft, answers, people)}]
 
     return Form("Set up who is on call", START_FIELDS, apply)
+
+
+def _add_person(draft: Draft, answers: Answers, row: int | str) -> str:
+    name, url = draft.new_name(answers[f"name-{row}"]), answers[f"url-{row}"]
+    if not url:
+        raise RoutingError(f"enter a channel URL for {name}, so that they can be paged")
+    account = draft.account_for(name, may_approve=bool(answers[f"approves-{row}"])) if answers["invite"] else ""
+    draft.section("people")[name] = {"notify": url, "account": account}
+    return name
+
+
+def _add_backup(draft: Draft, answers: Answers, people: list[str]) -> list[str]:
+    """Return the later steps. A backup who is in the rotation is followed by the next person, for their own turns."""
+    named = [name for name in people if name.casefold() == answers["name-backup"].casefold()]
+    if not named and (answers["name-backup"] or answers["url-backup"]):
+        return [_add_person(draft, answers, "backup")]
+    if len(people) < 2:
+        return []
+    draft.section("schedules")["secondary"] = {"backup_of": "primary"}
+    return [*named, "secondary"]
+
+
+def _waiting_route(zone: ZoneInfo) -> Document:
+    """Return a route that holds warnings outside working hours. They take the next route when its hours end."""
+    return {"severities": ["medium"], "hours": [f"{each} {zone.key}" for each in _OUTSIDE_WORKING_HOURS], "notify": []}

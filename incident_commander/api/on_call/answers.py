@@ -1,0 +1,11 @@
+"""Serialises large answers outside the event loop."""
+
+from fastapi import Response
+
+from ...domain.base import Value
+from ...paging.on_call.threads import computed
+
+
+async def answer(value: Value) -> Response:
+    """Return a value as a JSON response."""
+    return Response(await computed(value.model_dump_json), media_type="application/json")

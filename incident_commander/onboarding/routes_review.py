@@ -1,0 +1,119 @@
+"""Computes the effect of a change to the on-call routes. This takes long for a large team, so it runs in a thread."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from pydantic import Field
+
+from ..domain.base import Value
+from ..paging.channels import BadChannel
+from ..paging.on_call.backups import missing_backups
+from ..paging.on_call.changes import Comparison, ShiftChange
+from ..paging.routes.preview import Escalation, escalation_for, escalations, late_or_muted, risks
+from ..paging.routes.reloading import changes_between
+from ..paging.routes.routing import Routing
+from ..paging.routes.routing_file import RoutingError, RoutingFile
+from ..store import Database
+
+MAX_LISTED = 200
+"""How many changed shifts a preview lists, and how many effects on shifts and backups."""
+
+
+class Preview(Value):
+    """The effect of a change.
+
+    Attributes:
+        escalations: Who would be paged now by each route, or only by the routes of the alert that was asked about.
+        risks: The reasons why the change needs a confirmation.
+        warnings: Effects that may be unintended, such as a changed current shift, and probable mistakes, such as gaps.
+        shifts: The earliest periods of the next eight weeks in which other people would be on call.
+    """
+
+    changes: str
+    escalations: tuple[Escalation, ...]
+    risks: tuple[str, ...]
+    warnings: tuple[str, ...]
+    shifts: tuple[ShiftChange, ...] = Field(default=(), exclude_if=lambda shifts: not shifts)
+
+
+@dataclass(frozen=True, slots=True)
+class Review:
+    """Everything that is known about a change before it is saved.
+
+    Attributes:
+        changed_escalations: Those of the `escalations` whose conditions or steps differ from all present ones.
+        risks: The effects that people and programs must confirm.
+        side_effects: The effects that only people must confirm. For programs, they are warnings.
+        mistakes: Probable mistakes in the new routes.
+    """
+
+    changes: str
+    escalations: tuple[Escalation, ...]
+    changed_escalations: tuple[Escalation, ...]
+    risks: tuple[str, ...]
+    side_effects: tuple[str, ...]
+    mistakes: tuple[str, ...]
+    shifts: tuple[ShiftChange, ...]
+
+    def preview(self) -> Preview:
+        """Return the review as the API shows it."""
+        return Preview(
+            changes=self.changes,
+            escalations=self.escalations,
+            risks=self.risks,
+            warnings=(*self.side_effects, *self.mistakes),
+            shifts=self.shifts[:MAX_LISTED],
+        )
+
+
+def review(
+    database: Database,
+    routing: Routing,
+    before: RoutingFile | None,
+    after: RoutingFile | None,
+    labels: Mapping[str, str] | None = None,
+) -> Review:
+    """Return the effect of replacing the routes. Raises RoutingError if a channel or the labels are invalid.
+
+    Args:
+        routing: A snapshot of the routes in use.
+        labels: The labels of an alert, to show only the routes that it would take.
+    """
+    now = database.now()
+    try:
+        draft = routing.draft(after)
+    except BadChannel as error:
+        raise RoutingError(str(error)) from None
+    comparison, is_changed = Comparison.of(routing, draft, now), after != before
+    side_effects = [*comparison.warnings(), *late_or_muted(routing, draft, now)] if is_changed else []
+    mistakes = list(_mistakes(draft, now))
+    if after:  # for the other schedules, only a change is reported
+        mistakes += missing_backups(comparison.after, after.schedules.keys() - comparison.before.on_call.schedules)
+    shown = escalations(draft, now) if labels is None else escalation_for(draft, labels, now)
+    present = {(each.conditions, each.steps) for each in escalations(routing, now)}
+    return Review(
+        changes=changes_between(database, before, after),
+        escalations=shown,
+        changed_escalations=tuple(each for each in shown if (each.conditions, each.steps) not in present),
+        risks=risks(routing, draft, now) if is_changed else (),
+        side_effects=_shortened(side_effects),
+        mistakes=tuple(mistakes),
+        shifts=comparison.shifts if is_changed else (),
+    )
+
+
+def _mistakes(draft: Routing, now: datetime) -> Iterator[str]:
+    if draft.file is None or draft.on_call is None:
+        return
+    yield from draft.file.warnings
+    for name in draft.file.schedules:
+        is_known = draft.on_call.is_known(name)
+        problems = draft.on_call.problems(name, now) if is_known else ("Its shifts are read after you save.",)
+        yield from (f"Schedule {name}: {each}" for each in problems)
+    yield from (f"{name} has no channel and is skipped." for name in draft.file.people if not draft.channels_of(name))
+
+
+def _shortened(sentences: Sequence[str]) -> tuple[str, ...]:
+    more = len(sentences) - MAX_LISTED
+    return (*sentences[:MAX_LISTED], f"{more:,} more such effects are not listed.") if more > 0 else tuple(sentences)

@@ -1,0 +1,164 @@
+"""Finds the periods in which a later step of a route is no backup, because it pages nobody else who is available."""
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from itertools import groupby
+from typing import NamedTuple
+from zoneinfo import ZoneInfo
+
+from ..routes.routing_file import Route
+from ..schedules.backup import Absence
+from ..schedules.turns import Turn, segments
+from ..schedules.wording import people_text, period_text
+from .outlook import Outlook
+
+
+@dataclass(frozen=True, slots=True)
+class _Steps:
+    """Whom a route pages at one moment.
+
+    Attributes:
+        backups: For each later step that has any, the recipients who are available and not in the first step.
+        doubled: The people of the first step who are also in a later step that has no backup.
+        away: The people in a later step without a backup for whom somebody else is covering.
+    """
+
+    first: tuple[str, ...]
+    backups: tuple[tuple[str, ...], ...]
+    doubled: tuple[str, ...]
+    away: tuple[str, ...]
+
+
+class _Finding(NamedTuple):
+    """A period and a sentence about it, in two parts between which the period is written. They may be empty."""
+
+    start: datetime
+    end: datetime
+    text: tuple[str, ...]
+
+
+def lost_backups(before: Outlook, after: Outlook, changed: Collection[str]) -> list[str]:
+    """Return a sentence for each way in which a route has fewer backups after a change.
+
+    Args:
+        changed: The names of the schedules whose shifts may differ.
+    """
+    lost_channels = _reachable(before) - _reachable(after)
+    found = []
+    for old, new in _same_routes(before.routes, after.routes):
+        if old.then and (old.key != new.key or lost_channels or any(name in changed for name in _names(new))):
+            found += _sentences(_losses(before, old, after, new), after, new)
+    return list(dict.fromkeys(found))
+
+
+def missing_backups(outlook: Outlook, schedules: Collection[str]) -> list[str]:
+    """Return a sentence for each route of these schedules whose backup is the person on call, or is away."""
+    routes = {each.key: each for each in outlook.routes if any(name in schedules for name in each.notify)}
+    found = (text for route in routes.values() for text in _sentences(_missing(outlook, route), outlook, route))
+    return list(dict.fromkeys(found))
+
+
+def _losses(before: Outlook, old: Route, after: Outlook, new: Route) -> Iterator[_Finding]:
+    was_away = _absences(before, old)
+    # An edit that moves somebody's shifts does not end their holiday.
+    remaining = {each.id for each in after.on_call.overrides} if was_away else set()
+    away = [*_absences(after, new), *(each for each in was_away if each.override in remaining)]
+    periods: list[Turn | Absence] = [*_turns(before, old), *_turns(after, new), *was_away, *away]
+    for start, end, _ in segments(periods, after.start, after.end):
+        was, will_be = _steps(before, old, was_away, start), _steps(after, new, away, start)
+        text: tuple[str, ...] = ()
+        if len(will_be.backups) < len(was.backups):
+            text = _unavailable(will_be, "would be", was) or _dropped(was, will_be)
+        yield _Finding(start, end, text)
+
+
+def _missing(outlook: Outlook, route: Route) -> Iterator[_Finding]:
+    away = _absences(outlook, route)
+    periods: list[Turn | Absence] = [*_turns(outlook, route), *away]
+    for start, end, _ in segments(periods, outlook.start, outlook.end):
+        steps = _steps(outlook, route, away, start)
+        yield _Finding(start, end, _unavailable(steps, "will be") if steps.away or not steps.backups else ())
+
+
+def _unavailable(steps: _Steps, verb: str, known: _Steps | None = None) -> tuple[str, ...]:
+    if steps.doubled and not (known and known.doubled == steps.doubled):
+        return f"{people_text(steps.doubled)} {verb} their own backup", "."
+    if steps.away:
+        return f"{people_text(steps.away)} {verb} the backup", ", although somebody is covering for them."
+    return ()
+
+
+def _dropped(was: _Steps, will_be: _Steps) -> tuple[str, ...]:
+    if will_be.first and not will_be.backups and set(will_be.first) != set(was.first):
+        return f"{people_text(will_be.first)} would have no backup", "."
+    people = _distinct(person for step in was.backups if step not in will_be.backups for person in step)
+    return f"{people_text(people or was.backups[-1])} would no longer be the backup for {people_text(was.first)}", "."
+
+
+def _sentences(findings: Iterable[_Finding], outlook: Outlook, route: Route) -> list[str]:
+    """Return each distinct sentence once, with the first period to which it applies."""
+    schedule = next((name for name in _names(route) if name in outlook.on_call.schedules), None)
+    zone = outlook.on_call.zone(schedule) if schedule else ZoneInfo("UTC")
+    scope = f"In the escalation of {people_text(route.notify)}, " if route.notify else ""
+    sentences: dict[tuple[str, ...], str] = {}
+    for text, group in groupby(findings, key=lambda each: each.text):
+        if text and text not in sentences:
+            own = list(group)
+            end = own[-1].end if own[-1].end < outlook.end or not outlook.is_open else None
+            sentences[text] = f"{scope}{text[0]} {period_text(own[0].start, end, zone, outlook.now)}{text[1]}"
+    return list(sentences.values())
+
+
+def _steps(outlook: Outlook, route: Route, absences: Sequence[Absence], moment: datetime) -> _Steps:
+    def recipients(name: str) -> tuple[str, ...]:
+        return tuple(each for each in outlook.turn_at(name, moment).people if outlook.routing.named[each].is_reachable)
+
+    first = _distinct(each for name in route.notify for each in recipients(name))
+    later = [name for name in route.then if recipients(name)]
+    if not first and later:  # the next step is paged instead
+        first = recipients(later.pop(0))
+    absent = {person for each in absences if each.start <= moment < each.end for person in each.people}
+    backups: list[tuple[str, ...]] = []
+    unavailable: list[str] = []
+    for name in later:
+        # Somebody whom an override has made the backup has agreed to it, as in a swap.
+        excluded = {*first} if outlook.turn_at(name, moment).overridden else {*first, *absent}
+        if available := tuple(each for each in recipients(name) if each not in excluded):
+            backups.append(available)
+        else:
+            unavailable += recipients(name)
+    doubled = _distinct(each for each in unavailable if each in first)
+    return _Steps(first, tuple(backups), doubled, _distinct(each for each in unavailable if each not in first))
+
+
+def _same_routes(before: Sequence[Route], after: Sequence[Route]) -> Iterator[tuple[Route, Route]]:
+    """Yield the old and the new version of each route. An edited route keeps its conditions or its first step."""
+    by_conditions = {each.conditions: each for each in reversed(after)}
+    known = {each.conditions for each in before}
+    edited = [each for each in after if each.conditions not in known]
+    by_first_step = {each.notify: each for each in reversed(edited)}
+    for old in {each.conditions: each for each in reversed(before)}.values():
+        new = by_conditions.get(old.conditions) or by_first_step.get(old.notify)
+        if new or (len(edited) == 1 and len(before) == len(after)):
+            yield old, new or edited[0]
+
+
+def _names(route: Route) -> tuple[str, ...]:
+    return (*route.notify, *route.then)
+
+
+def _turns(outlook: Outlook, route: Route) -> list[Turn]:
+    return [turn for name in _names(route) for turn in outlook.turns(name)]
+
+
+def _absences(outlook: Outlook, route: Route) -> list[Absence]:
+    return [each for name in _names(route) for each in outlook.absences(name)]
+
+
+def _reachable(outlook: Outlook) -> set[str]:
+    return {name for name, each in outlook.routing.named.items() if each.is_reachable}
+
+
+def _distinct(names: Iterable[str]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(names))

@@ -1,0 +1,69 @@
+"""Holds the shifts of one version of the routes and overrides in a time range."""
+
+import copy
+from bisect import bisect_right
+from collections.abc import Sequence
+from datetime import datetime
+
+from ...domain.override import Override
+from ..routes.routing import Routing
+from ..routes.routing_file import Route
+from ..schedules.backup import Absence
+from ..schedules.turns import Turn
+
+
+def snapshot(routing: Routing) -> Routing:
+    """Return a copy of the routes and schedules that later changes do not affect, for use in another thread."""
+    other = copy.copy(routing)
+    other.on_call = routing.on_call and routing.on_call.snapshot()
+    return other
+
+
+class Outlook:
+    """Who is on call from `start` to `end`. Each schedule is computed once, when it is first needed.
+
+    Args:
+        routing: Routes with schedules that do not change while the outlook is used, such as a `snapshot`.
+        is_open: Whether the time range only limits how far ahead to look, and is not the period of an override.
+    """
+
+    def __init__(
+        self, routing: Routing, now: datetime, start: datetime, end: datetime, *, is_open: bool = True
+    ) -> None:
+        if routing.on_call is None:
+            raise ValueError("these routes have no schedules")
+        self.routing, self.on_call = routing, routing.on_call
+        self.now, self.start, self.end = now, start, end
+        self.is_open = is_open
+        self._turns: dict[str, tuple[Turn, ...]] = {}
+        self._absences: dict[str, list[Absence]] = {}
+
+    @property
+    def routes(self) -> tuple[Route, ...]:
+        return self.routing.file.routes if self.routing.file else ()
+
+    def turns(self, name: str) -> tuple[Turn, ...]:
+        """Return the turns of a schedule. A person or a shared channel has a single turn."""
+        if name not in self._turns:
+            if name in self.routing.named:
+                self._turns[name] = (Turn(self.start, self.end, (name,)),)
+            else:
+                self._turns[name] = self.on_call.turns(name, self.start, self.end)
+        return self._turns[name]
+
+    def turn_at(self, name: str, moment: datetime) -> Turn:
+        turns = self.turns(name)
+        return turns[bisect_right(turns, moment, key=lambda turn: turn.start) - 1]
+
+    def absences(self, name: str) -> list[Absence]:
+        """Return who is away according to the overrides of a schedule."""
+        if name not in self._absences:
+            self._absences[name] = self.on_call.absences(name, self.start, self.end)
+        return self._absences[name]
+
+    def effective(self, overrides: Sequence[Override]) -> list[Override]:
+        """Return those of the overrides that put somebody on call from now on, also beyond the time range."""
+        ends = {each.schedule: each.ends_at for each in sorted(overrides, key=lambda each: each.ends_at)}
+        turns = (turn for name, end in ends.items() for turn in self.on_call.turns(name, self.now, end))
+        applied = {override for turn in turns for override in turn.overrides}
+        return [each for each in overrides if each.id in applied]

@@ -1,0 +1,105 @@
+"""Reads what one viewer sees of the on-call page."""
+
+from collections.abc import Mapping
+from math import ceil
+
+from ...access.rights import Rights
+from ...domain.base import Value, utc_now
+from ...paging.on_call.outlook import snapshot
+from ...paging.on_call.threads import computed
+from ...paging.routes.preview import escalations
+from ...paging.routes.reloading import RETURNED
+from ...paging.routes.routing import Routing
+from ...paging.routes.stored import can_undo, stored_revision
+from ...views.on_call.forms.backup import backup_offers
+from ...views.on_call.forms.start import START_FIELDS
+from ...views.on_call.overview import OnCallOverview, overview
+from ...views.operations import Operations
+from .route_rows import route_row
+from .rows import card_of, recipient_row
+
+TABS = {"schedules": "Schedules", "escalation": "Escalation", "people": "People"}
+PAGE_SIZE = 25
+"""How many schedules, routes, people or shared channels the page lists at once."""
+
+
+class ChangeRow(Value):
+    """A change to the overrides or the routes. `at` is in ISO 8601."""
+
+    at: str
+    title: str
+    detail: str
+
+
+async def read_page(operations: Operations, rights: Rights, server: str, query: Mapping[str, str]) -> dict[str, object]:
+    """Return the values of `OnCallState` for the tab and the page number in the query."""
+    database, notifications = operations.database, operations.notifications
+    may_edit = rights.has("administer") and not notifications.has_routes_file
+    revision, may_undo = 0, False
+    if may_edit:
+        await notifications.load_saved_routes()  # another worker may just have saved a change
+        async with database.read() as unit:
+            revision, may_undo = await stored_revision(unit), await can_undo(database, unit)
+    tab = query.get("tab", "") if query.get("tab") in TABS else "schedules"
+    pages = _pages(notifications.routing, tab)
+    page = _page_number(query.get("page", ""), pages)
+    part = slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE)
+    found = await overview(database, notifications, server, utc_now(), part)
+    routing = snapshot(notifications.routing)
+    people = routing.file.people if routing.file else {}
+    expired = {
+        each.name: [one.name for one in operations.personal_channels.expired(people[each.name].account)]
+        for each in found.people
+        if each.name in people
+    }
+    warnings = (*found.unreachable, *found.missing_backups, found.routes_difference, *found.routes_warnings)
+    return await computed(lambda: _lists(found, routing, rights, expired, part)) | {
+        "tab": tab,
+        "page": page,
+        "pages": pages,
+        "has_routes": found.has_routes,
+        "has_routes_file": found.has_routes_file,
+        "may_edit": may_edit,
+        "may_undo": may_undo,
+        "revision": revision,
+        "export_url": f"{server}/api/on-call/routes/export",
+        "first_fields": START_FIELDS if may_edit and not found.has_routes else [],
+        "routes_problem": found.routes_problem,
+        "routes_returned": found.routes_problem == RETURNED,
+        "routes_warnings": [each for each in warnings if each],
+        "changes": [ChangeRow(at=f"{each.at:%FT%TZ}", title=each.title, detail=each.detail) for each in found.changes],
+    }
+
+
+def _lists(
+    found: OnCallOverview, routing: Routing, rights: Rights, expired: Mapping[str, list[str]], part: slice
+) -> dict[str, object]:
+    file, is_admin = routing.file, rights.has("administer")
+    people, offers = (file.people, backup_offers(file)) if file else ({}, {})
+    layers = {name: each.layers for name, each in file.schedules.items()} if file else {}
+    accounts = {name: each.account for name, each in people.items()} if is_admin else {}
+    places = {name: place for place, name in enumerate(people)}
+    return {
+        "names": list(people),
+        "routes": [route_row(each) for each in escalations(routing, utc_now(), part)] if rights.has("read") else [],
+        "schedules": [card_of(each, layers.get(each.name, ()), places, offers) for each in found.schedules],
+        "people": [
+            recipient_row(each, accounts.get(each.name, ""), expired.get(each.name, ())) for each in found.people
+        ],
+        "channels": [recipient_row(each) for each in found.channels],
+    }
+
+
+def _pages(routing: Routing, tab: str) -> int:
+    if (file := routing.file) is None:
+        return 1
+    people = max(len(file.people), len(file.channels))
+    listed = {"schedules": len(file.schedules), "escalation": len(file.routes), "people": people}[tab]
+    return max(1, ceil(listed / PAGE_SIZE))
+
+
+def _page_number(written: str, pages: int) -> int:
+    try:
+        return min(max(int(written), 1), pages)
+    except ValueError:
+        return 1
