@@ -84,11 +84,20 @@ export function SignOut() {
   return h("div", null, button("Sign out", "secondary", signOut), problem);
 }
 
-export function Arrival({ children }) {
+export function StaySignedIn({ onDone }) {
+  const [attempt, problem] = useAttempts();
+  const [saved, setSaved] = useState(false);
+  const stay = attempt(() => send("/remember", {}).then(() => (setSaved(true), onDone())));
+  if (saved) return h("p", { role: "status" }, "You now stay signed in until then, even if you close this browser.");
+  return h("div", null, button("Stay signed in on this device", "secondary", stay), problem);
+}
+
+export function Arrival({ checklist, children }) {
   const [attempt, problem] = useAttempts("arrival-refusal");
   const [invitation, setInvitation] = useState(null);
   const [phone, setPhone] = useState(null);
   const incidents = useHref("/ops");
+  const checklistPage = useHref(checklist);
 
   useEffect(() => {
     const linked = new URLSearchParams(location.hash.slice(1));
@@ -111,9 +120,10 @@ export function Arrival({ children }) {
 
   // The code is sent only after a tap, so that a scanner's preview does not use it up.
   if (phone) {
+    const next = location.pathname + location.search === checklistPage ? checklistPage : incidents;
     return h(
       "form",
-      { className: "panel control-form sign-in welcome", onSubmit: attempt(() => send("/phone", phone).then(() => startAnew(incidents))) },
+      { className: "panel control-form sign-in welcome", onSubmit: attempt(() => send("/phone", phone).then(() => startAnew(next))) },
       h("h1", null, "Sign in this phone"),
       h("p", { className: "muted" }, "Continue only if this is your account and you created the QR code yourself."),
       button(`Sign in as ${phone.name}`, "primary"),
@@ -126,7 +136,7 @@ export function Arrival({ children }) {
     return h("div", { className: "panel control-form sign-in welcome" }, h("h1", null, "Invitation"), problem, leave);
   }
   const accept = attempt(({ password }) =>
-    send("/invitation", { invitation: invitation.secret, password }).then(() => startAnew(incidents)),
+    send("/invitation", { invitation: invitation.secret, password }).then(() => startAnew(checklistPage)),
   );
   return h(
     "form",

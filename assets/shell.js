@@ -218,6 +218,12 @@ export function Every({ seconds, onTick }) {
   return null;
 }
 
+// Reflex's own on_mount does not work inside a list: it fires once for the whole list, even while that is empty.
+export function WhenShown({ onShown }) {
+  useEffect(() => void onShown(), []);
+  return null;
+}
+
 // The time since a moment, counted here so that the server sends nothing while it passes.
 export function Age({ since }) {
   const [, tick] = useState(0);

@@ -180,10 +180,15 @@ class Accounts:
         await unit.accounts.remove(*(each.digest for each in ever))
 
 
-async def issue(unit: Unit, kind: str, name: str, life: timedelta, **fields: object) -> str:
-    """Store a new credential and return its secret. The secret cannot be retrieved again later."""
-    secret, now = PREFIXES[kind] + secrets.token_urlsafe(32), datetime.now(UTC)
-    fields |= {"digest": digest_of(secret), "kind": kind, "name": name, "created_at": now, "expires_at": now + life}
+async def issue(
+    unit: Unit, kind: str, name: str, life: timedelta, since: datetime | None = None, **fields: object
+) -> str:
+    """Store a new credential and return its secret. The secret cannot be retrieved again later.
+
+    `life` counts from `since`, which defaults to now.
+    """
+    secret, since = PREFIXES[kind] + secrets.token_urlsafe(32), since or datetime.now(UTC)
+    fields |= {"digest": digest_of(secret), "kind": kind, "name": name, "created_at": since, "expires_at": since + life}
     await unit.accounts.add(Credential.model_validate(fields))
     return secret
 

@@ -21,6 +21,8 @@ from .token import TokenUnusable, digest_of
 log = logging.getLogger(__name__)
 
 NAME_HEADER = "Incident-Commander-Operator"
+SHORT_SESSION = timedelta(hours=12)
+"""The lifetime of a session without "Stay signed in". Such a session also ends when the browser is closed."""
 _ANONYMOUS = {"viewer": Rights.everywhere(*ROLES["viewer"]), "public": Rights.everywhere("browse"), "none": Rights()}
 
 
@@ -85,8 +87,13 @@ class Identity:
         self._guesses.give_back(client)
         return account
 
-    async def begin_session(self, who: Account | Operator, life: timedelta, client: str) -> str:
-        """Start a session for an account or for a holder of the operator token, and return the session secret."""
+    async def begin_session(
+        self, who: Account | Operator, life: timedelta, client: str, since: datetime | None = None
+    ) -> str:
+        """Start a session for an account or for a holder of the operator token, and return the session secret.
+
+        `life` counts from `since`, the time at which the person proved who they are. It defaults to now.
+        """
         proof = who.proof if isinstance(who, Operator) else None
         async with self._database.write() as unit:
             if proof is None:
@@ -95,7 +102,26 @@ class Identity:
                 oldest = (await of_kind(unit, who.name, "session"))[MOST_OF_A_KIND - 1 :]
                 await unit.accounts.remove(*(each.digest for each in oldest))
             await record(unit, who.name, who.name, "signed in" + (" with the operator token" if proof else ""), client)
-            return await issue(unit, "session", who.name, life, label=f"Signed in from {client}", operator_token=proof)
+            label = f"Signed in from {client}"
+            return await issue(unit, "session", who.name, life, since, label=label, operator_token=proof)
+
+    async def prolong_session(self, who: Operator) -> timedelta:
+        """Make the caller's session last for IC_SESSION_HOURS from its start, and return the time that is left.
+
+        Raises:
+            BadAccount: The caller has no session, because a proxy signs them in.
+        """
+        async with self._database.write() as unit:
+            now = datetime.now(UTC)
+            session = await unit.accounts.credential(who.proof, now)
+            if session is None or session.kind != "session":
+                raise BadAccount("you have no session here, because a proxy signs you in")
+            until = max(session.expires_at, session.created_at + timedelta(hours=self.settings.session_hours))
+            if until != session.expires_at:
+                await unit.accounts.remove(session.digest)
+                await unit.accounts.add(session.updated({"expires_at": until}))
+                await record(unit, who.name, who.name, "chose to stay signed in", session.label)
+        return until - now
 
     async def end_session(self, request: HTTPConnection) -> None:
         """End the session that the request's cookie identifies, if there is one."""

@@ -12,6 +12,8 @@ from .authenticator import Operator
 from .rights import Rights, parse_roles
 
 ACCOUNT_PATH = "/ops/account"
+CHECKLIST_TAB = "checklist"
+CHECKLIST_PATH = f"{ACCOUNT_PATH}?tab={CHECKLIST_TAB}"
 Status = Literal["invited", "password", "single sign-on", "revoked"]
 
 

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 from ..domain.base import Digest, UtcDatetime, Value
 from ..store import Database
-from ..store.accounts import Account
+from ..store.accounts import Account, Credential
 from .accounts import BadAccount, record
 from .authenticator import Operator, Unauthenticated
 from .token import digest_of
@@ -43,10 +43,10 @@ async def create_code(database: Database, who: Operator) -> tuple[str, datetime]
     return code, session.expires_at
 
 
-async def use_code(database: Database, name: str, code: str, client: str) -> tuple[Account, timedelta]:
-    """Use up a code. Return its account, and the remaining lifetime of the session that created it.
+async def use_code(database: Database, name: str, code: str, client: str) -> tuple[Account, Credential]:
+    """Use up a code. Return its account, and the session that created it.
 
-    The phone's session must not last longer, or codes could extend a sign-in forever.
+    The phone's session must have the same start and end, or codes could extend a sign-in forever.
 
     Raises:
         Unauthenticated: The code is wrong, used or expired, or the session that created it has ended.
@@ -60,7 +60,7 @@ async def use_code(database: Database, name: str, code: str, client: str) -> tup
             if session is not None:
                 await unit.values.delete(_key(account.name))
                 await record(unit, account.name, account.name, "phone sign-in code used", client)
-                return account, session.expires_at - now
+                return account, session
     raise Unauthenticated(
         "code", "this code has already been used or has expired", "show a new one on the account page"
     )

@@ -16,6 +16,7 @@ from .approvals import approvals_router
 from .assignment import taking_router
 from .controls import controls_router
 from .guards.accounts import accounts_router
+from .guards.devices import devices_router
 from .guards.gate import RequestGate
 from .guards.headers import SecurityHeaders
 from .guards.sessions import sessions_router
@@ -98,7 +99,8 @@ def build_api(services: ApiServices) -> FastAPI:
         learning_router(services),
         risks_router(services),
         sessions_router(permission.identity),
-        accounts_router(permission.identity),
+        accounts_router(services, permission.identity),
+        devices_router(services, permission.identity),
         usage_router(services),
         results_router(services),
         executive_router(services),

@@ -1,5 +1,6 @@
 """`incident-commander people`: manages accounts. It needs write access to the database, and does not use a token."""
 
+import sys
 from collections.abc import Awaitable, Callable
 from typing import Annotated, TypeVar
 
@@ -11,13 +12,16 @@ from ..access.overview import account_url, limit_warning, people
 from ..access.rights import BadRole
 from ..domain.settings import read_settings
 from ..paging.on_call.subscriptions import revocation_reminder
+from ..paging.personal.losses import AccountChange, ChannelLoss, channel_loss
+from ..paging.routes.routing_file import RoutingError, RoutingFile, load_routing
 from .exits import exit_on
-from .installed import on_database, person
+from .installed import on_database, person, saved_settings
 from .options import By
 
 T = TypeVar("T")
 Name = Annotated[str, typer.Argument(help="The person's name or email address.")]
 Roles = Annotated[list[str], typer.Argument(help="Roles such as viewer, responder:SERVICE, approver:@TEAM or admin.")]
+Yes = Annotated[bool, typer.Option("--yes", help="Do not ask in a terminal before the person loses a channel.")]
 
 app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 
@@ -30,10 +34,12 @@ def show() -> None:
 
 
 @app.command()
-def invite(name: Name, roles: Roles, by: By = "") -> None:
+def invite(name: Name, roles: Roles, by: By = "", yes: Yes = False) -> None:
     """Print a link for choosing a password. The link works once, expires in 7 days, and resets an existing account."""
+    loss = _confirmed_loss(name, "invite", yes=yes)
     typer.echo(account_url(read_settings(), _run(lambda accounts: accounts.invite(name, ",".join(roles), person(by)))))
-    _warn(roles)
+    _warn(loss.after)
+    _warn(limit_warning(read_settings(), roles))
 
 
 @app.command("roles")
@@ -41,19 +47,44 @@ def set_roles(name: Name, roles: Roles, by: By = "") -> None:
     """Replace a person's roles."""
     account = _run(lambda accounts: accounts.set_roles(name, ",".join(roles), person(by)))
     typer.echo(f"{account.name} is {', '.join(account.roles)}")
-    _warn(roles)
+    _warn(limit_warning(read_settings(), roles))
 
 
 @app.command()
-def revoke(name: Name, by: By = "") -> None:
+def revoke(name: Name, by: By = "", yes: Yes = False) -> None:
     """Revoke a person's access, including their sessions and API tokens."""
+    loss = _confirmed_loss(name, "revoke", yes=yes)
     typer.echo(f"{_run(lambda accounts: accounts.revoke(name, person(by))).name} no longer has access")
+    _warn(loss.after)
     if reminder := _run(lambda accounts: revocation_reminder(accounts.database)):
         typer.echo(reminder, err=True)
 
 
-def _warn(roles: list[str]) -> None:
-    if warning := limit_warning(read_settings(), roles):
+def _confirmed_loss(name: str, change: AccountChange, *, yes: bool) -> ChannelLoss:
+    """Return the channels that a change takes away. In a terminal, ask first, and exit if the answer is no."""
+    routes = _routes()
+    loss = _run(lambda accounts: channel_loss(accounts.database, routes, name, change))
+    if loss.before and not yes and _is_interactive():
+        _warn(loss.before)
+        typer.confirm("Continue?", abort=True, err=True)
+    return loss
+
+
+def _routes() -> RoutingFile | None:
+    settings = read_settings()
+    try:
+        return load_routing(settings.notify_file) if settings.notify_file else saved_settings(settings).routes
+    except RoutingError as error:  # a mistake in the routes must not prevent a revocation
+        _warn(f"The routes cannot be read, so check for yourself whether this person can still be paged: {error}")
+        return None
+
+
+def _is_interactive() -> bool:
+    return sys.stdin.isatty() and sys.stderr.isatty()
+
+
+def _warn(warning: str) -> None:
+    if warning:
         typer.echo(f"Warning: {warning}", err=True)
 
 

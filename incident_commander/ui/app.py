@@ -12,6 +12,7 @@ from ..domain.health import SETUP_PATH
 from ..domain.settings import Settings
 from ..views.pages.address import INCIDENTS, PATHS
 from .account.channels_state import ChannelsState
+from .account.checklist import ChecklistState
 from .account.page import account
 from .account.phone import PhoneState
 from .account.state import AccountState
@@ -26,6 +27,7 @@ from .landing.state import LandingState
 from .on_call import state as on_call_state
 from .on_call.page import on_call
 from .operator import OperatorState
+from .ops.approvers_state import ApproversState
 from .ops.ask_state import AskState
 from .ops.incident_page import one_incident
 from .ops.page import automation, ops, practice
@@ -114,7 +116,7 @@ def app_of(
         (practice, PATHS["practice"], "Practice"),
         (system, PATHS["system"], "System"),
     ):
-        on_load = [*bar, AskState.look] if build is one_incident else [*bar]
+        on_load = [*bar, ApproversState.look, AskState.look] if build is one_incident else [*bar]
         app.add_page(
             build, route=route, title=f"{title} · Incident Commander", description="Incidents, live.", on_load=on_load
         )
@@ -131,7 +133,7 @@ def app_of(
         account,
         route=ACCOUNT_PATH,
         title="Account · Incident Commander",
-        on_load=[*bar, PhoneState.hide_code, AccountState.enter, ChannelsState.enter],
+        on_load=[*bar, PhoneState.hide_code, AccountState.enter, ChannelsState.enter, ChecklistState.look],
     )
     app.add_page(
         transparency,

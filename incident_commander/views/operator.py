@@ -57,7 +57,6 @@ class ApprovalRow(Value):
     blast_radius: str
     reason: str
     votes: str
-    approvers: str
     denied_before: tuple[str, ...]
     requested: str
     expires: str
@@ -143,7 +142,6 @@ def approval_row(asked: PendingApproval) -> ApprovalRow:
         disagreement=asked.disagreement,
         disagreement_key=asked.disagreement_key,
         votes=asked.votes,
-        approvers=", ".join(asked.approvers),
         denied_before=asked.denied_before,
         requested=text.date_time(asked.requested_at),
         expires=text.date_time(asked.expires_at),

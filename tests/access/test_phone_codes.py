@@ -43,10 +43,9 @@ async def test_a_code_works_once_and_gives_the_rights_and_the_lifetime_of_the_br
     phone = phones[statuses.index(204)]
     assert (await phone.get("/api/session")).json() == (await browser.get("/api/session")).json()
     async with team.commander.database.read() as unit:
-        new, old = await unit.accounts.credentials("Grace", datetime.now(UTC))
+        one, other = await unit.accounts.credentials("Grace", datetime.now(UTC))
         events = await unit.ledger.recent("access.changed", 10)
-    assert new.expires_at - new.created_at < old.expires_at - old.created_at
-    assert abs(new.expires_at - old.expires_at) < timedelta(minutes=1)
+    assert (one.created_at, one.expires_at) == (other.created_at, other.expires_at)
     assert {"phone sign-in code created", "phone sign-in code used"} < {each.payload["change"] for each in events}
     assert code not in str(events)
 

@@ -36,6 +36,7 @@ OPEN = {
     *(("POST", f"/api/session{way}") for way in ("", "/invitation", "/oidc", "/oidc/answer", "/phone")),
     ("POST", "/api/session/invitation/check"),
     ("DELETE", "/api/session"),
+    ("POST", "/api/account/devices/check"),
 }
 """What changes something and needs no token: alerts and changes from machines, practice runs, signing in and out."""
 STRANGERS: tuple[dict[str, str], ...] = ({}, {"Authorization": "Bearer wrong"}, {"Authorization": "Basic YWRhOmFkYQ=="})

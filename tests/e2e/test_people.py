@@ -55,6 +55,7 @@ def test_from_an_invitation_to_a_revocation(issuer, server, viewer, axe):
     expect(page.get_by_label("Account name")).to_have_value("<b>Grace")
     page.get_by_label("New password").fill(PASSWORD)
     press(page, "Create my account")
+    page.get_by_role("link", name="Go to the incidents").click()
     expect(page.locator("[data-incident]")).to_contain_text("checkout")
     assert page.evaluate("document.cookie") == ""
     assert "needs the role admin" in page.evaluate(BY_NAME, handlers()["AccountState.invite"])

@@ -77,8 +77,7 @@ def test_a_phone_signs_in_with_the_link_of_a_qr_code(server, viewer, axe, tmp_pa
         laptop = viewer.open(invitation.removeprefix(server.url), hydrated=False)
         laptop.get_by_label("New password").fill(PASSWORD)
         press(laptop, "Create my account")
-        laptop.wait_for_url("**/ops")
-        laptop.goto(f"{server.url}/ops/account")
+        expect(laptop.locator("#approval-step")).to_contain_text("You can approve fixes for all services.")
         press(laptop, "Show a QR code")
         expect(laptop.get_by_alt_text("QR code")).to_be_visible()
         assert axe(laptop) == []
@@ -87,7 +86,7 @@ def test_a_phone_signs_in_with_the_link_of_a_qr_code(server, viewer, axe, tmp_pa
         preview, phone = (viewer.open(link, width=390, hydrated=False) for _ in range(2))
         expect(preview.get_by_role("heading", name="Sign in this phone")).to_be_visible()
         press(phone, f"Sign in as {name}")
-        phone.wait_for_url("**/ops")
+        expect(phone.get_by_role("heading", name="Get ready to be on call")).to_be_visible()
         assert phone.request.get(f"{server.url}/api/session").json()["name"] == name
         press(preview, f"Sign in as {name}")
         expect(preview.locator("#arrival-refusal")).to_contain_text("already been used")

@@ -8,8 +8,10 @@ from ...access.identity import Identity, client_of
 from ...access.overview import OwnCredential, Person, account_url, own_credentials, people, person
 from ...access.rights import Right
 from ...domain.base import Value
+from ...paging.personal.losses import AccountChange, ChannelLoss, channel_loss
 from ..body import body_of, read_as
 from ..operators import GUARDED, Acting
+from ..services import ApiServices
 
 
 class RolesAsked(Value):
@@ -22,15 +24,33 @@ class InvitationAsked(RolesAsked):
     """A request to invite a person.
 
     If they already have an account, their password, sessions, tokens and push devices are revoked.
+    `GET /api/people/{name}/warnings` tells you beforehand whether they can then still be paged.
     """
 
     name: str
 
 
 class Invitation(Value):
-    """The link to send to the invited person. The link can be used once and expires after seven days."""
+    """The link to send to the invited person. The link can be used once and expires after seven days.
+
+    `warnings` is present if the invitation disabled push devices. It says whether pages can still reach the person.
+    """
 
     url: str
+    warnings: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
+
+
+class RevokedPerson(Person):
+    """A revoked account. `warnings` is present if a person in the routes has lost their last channel."""
+
+    warnings: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
+
+
+class AccountWarnings(Value):
+    """The warnings about channels that a person would lose if they were invited again, or if they were revoked."""
+
+    invite: tuple[str, ...]
+    revoke: tuple[str, ...]
 
 
 class PasswordAsked(Value):
@@ -54,19 +74,28 @@ class NewToken(Value):
     token: str
 
 
-def accounts_router(identity: Identity) -> APIRouter:
+def accounts_router(services: ApiServices, identity: Identity) -> APIRouter:
     """Create the routes under `/api/people` and `/api/account`."""
     router, accounts = APIRouter(tags=["people"], responses=GUARDED), identity.accounts
+
+    async def loss(name: str, change: AccountChange) -> ChannelLoss:
+        return await channel_loss(accounts.database, services.routing.file, name, change)
 
     @router.get("/api/people", summary="All accounts")
     async def everybody(_: Acting) -> list[Person]:
         return await people(accounts)
 
+    @router.get("/api/people/{name}/warnings", summary="What a new invitation or a revocation would do to paging")
+    async def warnings(name: str, _: Acting) -> AccountWarnings:
+        invited, revoked = await loss(name, "invite"), await loss(name, "revoke")
+        return AccountWarnings(invite=_if_any(invited.before), revoke=_if_any(revoked.before))
+
     @router.post("/api/people", summary="Invite a person", openapi_extra=body_of(InvitationAsked))
     async def invite(request: Request, operator: Acting) -> Invitation:
         asked = await read_as(InvitationAsked, request)
+        lost = await loss(asked.name, "invite")
         secret = await accounts.invite(asked.name, ",".join(asked.roles), operator.name)
-        return Invitation(url=account_url(identity.settings, secret))
+        return Invitation(url=account_url(identity.settings, secret), warnings=_if_any(lost.after))
 
     @router.put("/api/people/{name}/roles", summary="Replace a person's roles", openapi_extra=body_of(RolesAsked))
     async def set_roles(name: str, request: Request, operator: Acting) -> Person:
@@ -74,9 +103,11 @@ def accounts_router(identity: Identity) -> APIRouter:
         return person(accounts, await accounts.set_roles(name, ",".join(asked.roles), operator.name))
 
     @router.delete("/api/people/{name}", summary="Revoke a person's access, sessions and tokens")
-    async def revoke(name: str, operator: Acting) -> Person:
+    async def revoke(name: str, operator: Acting) -> RevokedPerson:
         """Calendar addresses that the person copied still work until `POST /api/on-call/subscriptions/reset`."""
-        return person(accounts, await accounts.revoke(name, operator.name))
+        lost = await loss(name, "revoke")
+        revoked = person(accounts, await accounts.revoke(name, operator.name))
+        return RevokedPerson(**revoked.model_dump(), warnings=_if_any(lost.after))
 
     @router.put(
         "/api/account/password", status_code=204, summary="Change your password", openapi_extra=body_of(PasswordAsked)
@@ -102,3 +133,7 @@ def accounts_router(identity: Identity) -> APIRouter:
         await accounts.end(operator.name, credential_id)
 
     return router
+
+
+def _if_any(warning: str) -> tuple[str, ...]:
+    return (warning,) if warning else ()

@@ -16,6 +16,7 @@ from ...access.senders import Senders, UnknownSender, api_key
 from ...domain.base import Digest
 from ...ingest.sources import ENDPOINTS, Endpoint
 from ...ingest.sources.pagerduty import ROUTING_KEY_CHARACTERS
+from ...response.approvers import approvers_for
 from ...response.people.permission import Fields, Permission
 from ..body import read_bytes, read_json
 from ..problems import Refused
@@ -34,6 +35,7 @@ UNPROVEN = "incident_commander.unproven"
 
 _SOURCES = frozenset(endpoint.path for endpoint in ENDPOINTS)
 _ANY_SOURCE = "/api/alerts/{source}"
+_APPROVAL = "/api/incidents/{incident_id}/approval"
 _BY_ANY_NAME = frozenset((
     "/health/live", "/health/ready", "/ping", "/_health", "/docs", "/openapi.json", "/status", "/status/",
     "/status/{name}",
@@ -87,8 +89,7 @@ class RequestGate:
         if rule.needs == "sender":
             await self._check_sender(request, path)
         elif rule.needs not in ("nothing", "signature"):
-            who = request.scope["user"] = await self._caller(request, rule)
-            await self._permission.require(who, rule, partial(_fields, request), client_of(request))
+            await self._check_caller(request, rule, route)
 
     async def has_sender_secret(self, request: Request) -> bool:
         """Return whether a request's headers or URL have the secret that alerts need, if they need one."""
@@ -136,6 +137,18 @@ class RequestGate:
             return
         remedy = "send one of IC_ALERT_SECRETS as a bearer token, an API key or a password, or sign the body with it"
         raise UnknownSender("Authorization", "alerts need the secret of their source", remedy)
+
+    async def _check_caller(self, request: Request, rule: Rule, route: str) -> None:
+        who = request.scope["user"] = await self._caller(request, rule)
+        try:
+            await self._permission.require(who, rule, partial(_fields, request), client_of(request))
+        except Forbidden as refusal:
+            if route != _APPROVAL:
+                raise
+            found = await approvers_for(self._identity.accounts, who, request.path_params["incident_id"])
+            if found is None or found.may_answer:
+                raise
+            raise Forbidden(f"{refusal}. {found.advice}") from refusal
 
     async def _caller(self, request: Request, rule: Rule) -> Operator:
         if (rule.needs, None) not in self._identity.nobody.rights.held:

@@ -1,6 +1,6 @@
 """Routes to sign in and out. A session is a cookie that scripts cannot read."""
 
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
@@ -8,20 +8,18 @@ from fastapi import APIRouter, Request, Response
 from pydantic import Field
 
 from ...access import Operator
-from ...access.identity import Identity, client_of, cookie_name
+from ...access.identity import SHORT_SESSION, Identity, client_of, cookie_name
 from ...access.phone_codes import use_code
 from ...access.rights import RIGHTS, Forbidden, Right
 from ...domain.base import Value
 from ...store.accounts import Account
 from ..body import body_of, read_as
-from ..operators import GUARDED
+from ..operators import GUARDED, Acting
 from ..problems import Problem, Refused
 
 if TYPE_CHECKING:
     from ...access.oidc import Provider
 
-SHORT_SESSION = timedelta(hours=12)
-"""The lifetime of a session if `remember` is not set. Such a session also ends when the browser is closed."""
 AT_THE_PROVIDER = timedelta(minutes=10)
 
 
@@ -92,15 +90,13 @@ def sessions_router(identity: Identity) -> APIRouter:
 
         provider = Provider(identity.settings)
 
-    async def begun(
-        request: Request, who: Account | Operator, remember: bool = False, at_most: timedelta = timedelta.max
-    ) -> Response:
-        longest, response = timedelta(hours=identity.settings.session_hours), Response(status_code=204)
-        life = min(at_most, longest if remember else min(longest, SHORT_SESSION))
+    longest = timedelta(hours=identity.settings.session_hours)
+
+    async def begun(request: Request, who: Account | Operator, remember: bool = False) -> Response:
+        life = longest if remember else min(longest, SHORT_SESSION)
         await identity.end_session(request)
         secret = await identity.begin_session(who, life, client_of(request))
-        _set_cookie(request, response, cookie_name(request), secret, life if remember else None)
-        return response
+        return _with_session(request, secret, life if remember else None)
 
     @router.get("/api/session", summary="Who you are, and your rights")
     async def caller(request: Request) -> Caller:
@@ -115,6 +111,12 @@ def sessions_router(identity: Identity) -> APIRouter:
             operator = identity.operator_token.authenticate(asked.token.strip(), asked.name, client)
             return await begun(request, operator, asked.remember)
         return await begun(request, await identity.by_password(asked.name, asked.password, client), asked.remember)
+
+    @router.post("/api/session/remember", status_code=204, summary="Stay signed in on this device")
+    async def remember(request: Request, operator: Acting) -> Response:
+        """The session then lasts for `IC_SESSION_HOURS`, counted from the sign-in."""
+        left = await identity.prolong_session(operator)
+        return _with_session(request, request.cookies[cookie_name(request)], left)
 
     @router.delete("/api/session", status_code=204, summary="Sign out")
     async def sign_out(request: Request, response: Response) -> None:
@@ -140,8 +142,11 @@ def sessions_router(identity: Identity) -> APIRouter:
     )
     async def by_code(request: Request) -> Response:
         asked = await read_as(PhoneCode, request)
-        account, left = await use_code(identity.accounts.database, asked.name, asked.code, client_of(request))
-        return await begun(request, account, remember=True, at_most=left)
+        account, origin = await use_code(identity.accounts.database, asked.name, asked.code, client_of(request))
+        since, life = origin.created_at, min(longest, origin.expires_at - origin.created_at)
+        await identity.end_session(request)
+        secret = await identity.begin_session(account, life, client_of(request), since)
+        return _with_session(request, secret, since + life - datetime.now(UTC))
 
     @router.post("/api/session/oidc", summary="Begin a single sign-on")
     async def to_provider(request: Request, response: Response) -> AtProvider:
@@ -175,6 +180,12 @@ def _configured(provider: "Provider | None") -> "Provider":
     if provider is None:
         raise Refused(409, "request", "", "single sign-on is not set up", "set IC_OIDC_ISSUER, or use a password")
     return provider
+
+
+def _with_session(request: Request, secret: str, life: timedelta | None) -> Response:
+    response = Response(status_code=204)
+    _set_cookie(request, response, cookie_name(request), secret, life)
+    return response
 
 
 def _set_cookie(request: Request, response: Response, name: str, value: str, life: timedelta | None) -> None:

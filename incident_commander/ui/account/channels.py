@@ -20,10 +20,23 @@ class AddDevice(rx.Component):
     on_subscribed: rx.EventHandler[passthrough_event_spec(Form)]  # type: ignore[type-arg, valid-type]
 
 
-def personal_channels() -> rx.Component:
+def personal_channels(aside: rx.Component) -> rx.Component:
     """Render the viewer's devices and addresses."""
     return panel(
         "How you are paged",
+        channel_warnings(),
+        channel_rows(empty("You have no personal channels yet.")),
+        only_push_warning(),
+        channel_adders(),
+        personal_channel_dialogs(),
+        name="personal-channels",
+        aside=aside,
+    )
+
+
+def channel_warnings() -> rx.Component:
+    """Render whether the viewer's channels get pages, and the devices that have expired."""
+    return rx.fragment(
         rx.cond(ChannelsState.warning != "", rx.el.p(ChannelsState.warning, class_name="problem")),
         rx.cond(
             ChannelsState.person != "",
@@ -34,18 +47,35 @@ def personal_channels() -> rx.Component:
             ),
         ),
         rx.cond(ChannelsState.expired, rows(ChannelsState.expired, _expired)),
-        rows(ChannelsState.channels, _channel, empty("You have no personal channels yet.")),
-        rx.el.p(
-            "Push notifications cannot override Do Not Disturb. "
-            "Add a second channel that can wake you, such as a call.",
-            rx.cond(ChannelsState.templates, "", " An admin must set one up first."),
-            class_name=rx.cond(ChannelsState.only_push, "caution", "muted"),
-        ),
-        rx.el.div(
-            AddDevice.create(push_key=ChannelsState.push_key, on_subscribed=ChannelsState.add_device),
-            rx.foreach(ChannelsState.templates, _address_opener),
-            class_name="buttons",
-        ),
+    )
+
+
+def channel_rows(otherwise: rx.Component) -> rx.Component:
+    """Render the viewer's working channels, each with the buttons that test and remove it."""
+    return rows(ChannelsState.channels, _channel, otherwise)
+
+
+def only_push_warning() -> rx.Component:
+    """Render the advice to add a channel that overrides Do Not Disturb."""
+    return rx.el.p(
+        "Push notifications cannot override Do Not Disturb. Add a second channel that can wake you, such as a call.",
+        rx.cond(ChannelsState.templates, "", " An admin must set one up first."),
+        class_name=rx.cond(ChannelsState.only_push, "caution", "muted"),
+    )
+
+
+def channel_adders() -> rx.Component:
+    """Render the buttons that add this device, a number or an address."""
+    return rx.el.div(
+        AddDevice.create(push_key=ChannelsState.push_key, on_subscribed=ChannelsState.add_device),
+        rx.foreach(ChannelsState.templates, _address_opener),
+        class_name="buttons",
+    )
+
+
+def personal_channel_dialogs() -> rx.Component:
+    """Render the dialogs that the buttons of `channel_rows` and `channel_adders` open."""
+    return rx.fragment(
         form_dialog(
             CONTROL,
             "address",
@@ -64,7 +94,6 @@ def personal_channels() -> rx.Component:
             hidden("confirmed", "yes"),
             rx.el.p("You may no longer be paged. Only channels that an admin added for you will remain."),
         ),
-        name="personal-channels",
     )
 
 

@@ -32,6 +32,7 @@ class ChannelsState(OperatorState):
     Attributes:
         person: The names under which the viewer is paged. It is empty if the account is not linked to a person.
         only_push: Whether the viewer has a push device and no other personal channel.
+        tested: Whether a channel has accepted a test page from this browser tab.
         warning: Why the channels cannot be shown, or why some are missing.
     """
 
@@ -41,6 +42,7 @@ class ChannelsState(OperatorState):
     push_key: str = ""
     person: str = ""
     only_push: bool = False
+    tested: bool = False
     warning: str = ""
 
     @rx.event()
@@ -78,6 +80,8 @@ class ChannelsState(OperatorState):
         async def change(channels: PersonalChannels, by: str, form: Form) -> str:
             if failure := await channels.send_test(by, form["id"]):
                 raise BadChannel(f"the test page was not delivered: {failure}")
+            async with self:
+                self.tested = True
             return "The test page was sent. Check that it has arrived."
 
         await _apply(self, form, change)

@@ -4,8 +4,9 @@ import reflex as rx
 
 from ...access import passwords
 from ...access.accounts import LONGEST_TOKEN_DAYS
-from ...access.overview import ACCOUNT_PATH, Person
+from ...access.overview import ACCOUNT_PATH, CHECKLIST_PATH, CHECKLIST_TAB, Person
 from ...access.rights import RIGHTS
+from ...paging.personal.losses import AccountChange
 from ..components.badges import chip
 from ..components.browser import Arrival
 from ..components.chrome import page
@@ -14,6 +15,7 @@ from ..components.operator import SIGNED_IN, checkbox, closed, field, form_dialo
 from ..components.panels import empty, event_button, muted, panel, rows
 from ..operator import OperatorState
 from .channels import channel_templates, personal_channels
+from .checklist import checklist
 from .phone import phone_sign_in
 from .state import CONTROL, AccountState, CredentialRow
 
@@ -32,13 +34,15 @@ def account() -> rx.Component:
         class_name="column account",
         data_ready="",
     )
-    return page(Arrival.create(rx.cond(SIGNED_IN, content, closed())), current=ACCOUNT_PATH)
+    shown = rx.cond((AccountState.tab == CHECKLIST_TAB) & (AccountState.status != ""), checklist(), content)
+    return page(Arrival.create(rx.cond(SIGNED_IN, shown, closed()), checklist=CHECKLIST_PATH), current=ACCOUNT_PATH)
 
 
 def _secret() -> rx.Component:
     return panel(
         "Copy it now",
         rx.el.p(AccountState.secret_for),
+        _loss(),
         rx.el.code(AccountState.secret),
         name="secret",
         aside=rx.el.div(
@@ -56,7 +60,7 @@ def _own() -> rx.Component:
         if right != "browse"  # which only the pages need
     )
     return rx.fragment(
-        personal_channels(),
+        personal_channels(aside=rx.el.a("On-call checklist", href=CHECKLIST_PATH)),
         panel(
             "Your roles",
             rx.el.p(AccountState.roles),
@@ -111,6 +115,7 @@ def _credential(row: CredentialRow) -> rx.Component:
 def _people() -> rx.Component:
     return panel(
         "People",
+        rx.cond(AccountState.secret == "", _loss()),
         rows(AccountState.everybody, _person, empty("Nobody has an account yet.")),
         form_dialog(
             CONTROL,
@@ -120,6 +125,7 @@ def _people() -> rx.Component:
             field("Name or email address", "name", required=True, max_length=64),
             _roles(),
             muted("Inviting someone again resets their password, sessions, tokens and push devices."),
+            _confirmation("invite"),
         ),
         form_dialog(
             CONTROL, "roles", "Set roles", AccountState.set_roles, field("Name", "name", read_only=True), _roles()
@@ -131,9 +137,22 @@ def _people() -> rx.Component:
             AccountState.revoke,
             field("Name", "name", read_only=True),
             muted("Their sessions and tokens stop working immediately. Their past actions stay in the ledger."),
+            _confirmation("revoke"),
         ),
         name="people",
         aside=opener("Invite", "invite", "primary", name="", roles="responder"),
+    )
+
+
+def _loss() -> rx.Component:
+    return rx.cond(AccountState.loss != "", rx.el.p(AccountState.loss, class_name="caution loss", role="alert"))
+
+
+def _confirmation(change: AccountChange) -> rx.Component:
+    """Render the box that confirms a change, once the admin has been warned of what it does to paging."""
+    box = checkbox("Continue anyway for ", AccountState.warned_name, name="confirmed", wide=True)
+    return rx.cond(
+        AccountState.warned_change == change, rx.el.div(box, key=AccountState.warned_name, class_name="wide")
     )
 
 

@@ -7,7 +7,7 @@ import segno
 
 from ...access.bind import is_loopback
 from ...access.origins import host_name
-from ...access.overview import account_url
+from ...access.overview import CHECKLIST_TAB, account_url
 from ...access.phone_codes import CODE_LIFE, create_code
 from ...views.operations import Operations
 from ..components.browser import LocalTime
@@ -33,8 +33,11 @@ class PhoneState(OperatorState):
 
         async def work(operations: Operations, by: str) -> str:
             code, until = await create_code(operations.database, CALLER.get())
+            page = account_url(access().identity.settings)
+            if self.router.url.query_parameters.get("tab") == CHECKLIST_TAB:
+                page += f"?tab={CHECKLIST_TAB}"  # the phone continues with the checklist
             # Browsers do not send the fragment, so the code reaches neither a proxy's log nor a link preview.
-            link = f"{account_url(access().identity.settings)}#{urlencode({'phone': code, 'name': by})}"
+            link = f"{page}#{urlencode({'phone': code, 'name': by})}"
             image = segno.make_qr(link).svg_data_uri(scale=5, light="#fff")
             async with self:
                 self.phone_image, self.phone_link, self.phone_until = image, link, until.isoformat()
@@ -59,15 +62,15 @@ def phone_sign_in() -> rx.Component:
         muted(
             "The phone stays signed in until ",
             LocalTime.create(at=PhoneState.phone_until),
-            ", when this browser's session expires. To get the longest session, select “Stay signed in on this "
-            "device” when you sign in to this browser.",
+            ", when this browser's session expires. For a longer session, select “Stay signed in on this "
+            "device” on the phone's on-call checklist.",
         ),
         rx.el.button("Copy the link", type="button", class_name="secondary", data_copy=PhoneState.phone_link),
         style={"display": "grid", "gap": "var(--space-2)", "justify_items": "start"},
     )
     return panel(
         "Sign in a phone",
-        rx.cond(is_shown, code, rx.el.p("Sign in your phone now, so that you can approve a fix without typing.")),
+        rx.cond(is_shown, code, rx.el.p("Sign in your phone now, so that you need no password when you are paged.")),
         outcome(CONTROL),
         name="phone",
         aside=rx.cond(

@@ -6,14 +6,15 @@ from collections.abc import Awaitable, Callable
 import reflex as rx
 from pydantic import TypeAdapter
 
-from ...access.accounts import Accounts
+from ...access.accounts import Accounts, BadAccount
 from ...access.overview import OwnCredential, Person, account_url, limit_warning, own_credentials, people
 from ...access.rights import RIGHTS
 from ...domain.base import Value
 from ...paging.on_call.subscriptions import revocation_reminder
+from ...paging.personal.losses import AccountChange, ChannelLoss, channel_loss
 from ...views.operations import Operations
 from ..operator import CALLER, TOAST, OperatorState, act
-from ..services import access
+from ..services import access, running
 
 CONTROL = f"{TOAST}account"
 Form = dict[str, str]
@@ -35,6 +36,8 @@ class AccountState(OperatorState):
         status: How the viewer signs in. It is empty if the viewer has no account.
         secret: A newly created token or invitation link, which is shown until the viewer leaves the page.
         secret_for: A description of `secret`.
+        warned_change: The change that was held back because it takes channels away from the account `warned_name`.
+        loss: What the last invitation or revocation did to paging.
     """
 
     status: str = ""
@@ -46,11 +49,16 @@ class AccountState(OperatorState):
     teams: str = ""
     secret: str = ""
     secret_for: str = ""
+    tab: str = ""
+    warned_change: str = ""
+    warned_name: str = ""
+    loss: str = ""
 
     @rx.event()
     async def enter(self) -> None:
         """Load the data that the viewer may see, and clear any displayed secret."""
-        self.secret = self.secret_for = ""
+        self.secret = self.secret_for = self.warned_change = self.warned_name = self.loss = ""
+        self.tab = self.router.url.query_parameters.get("tab", "")
         await self._read()
 
     @rx.event(background=True)
@@ -74,6 +82,7 @@ class AccountState(OperatorState):
                     token,
                     (f"This is your token for {form['label']}. It will not be shown again."),
                 )
+                self.loss = ""
             return "The token was created."
 
         await _apply(self, form, change)
@@ -92,11 +101,13 @@ class AccountState(OperatorState):
     async def invite(self, form: Form) -> None:
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
+            loss = await _confirmed_loss(self, form, "invite")
             link = account_url(access().identity.settings, await accounts.invite(form["name"], form["roles"], by))
             advice = f"Send this link to {form['name']}. It can be used once and expires in 7 days."
             warning = limit_warning(access().identity.settings, [form["roles"]])
             async with self:
                 self.secret, self.secret_for = link, f"{advice} {warning}".strip()
+                self.loss = loss.after
             return f"{form['name']} was invited."
 
         await _apply(self, form, change)
@@ -115,7 +126,10 @@ class AccountState(OperatorState):
     async def revoke(self, form: Form) -> None:
 
         async def change(accounts: Accounts, by: str, form: Form) -> str:
+            loss = await _confirmed_loss(self, form, "revoke")
             account = await accounts.revoke(form["name"], by)
+            async with self:
+                self.secret, self.secret_for, self.loss = "", "", loss.after
             return f"Access was revoked for {account.name}. {await revocation_reminder(accounts.database)}".strip()
 
         await _apply(self, form, change)
@@ -142,6 +156,19 @@ async def _apply(state: AccountState, form: Form, change: Callable[[Accounts, st
         return notice
 
     await act(state, CONTROL, work)
+
+
+async def _confirmed_loss(state: AccountState, form: Form, change: AccountChange) -> ChannelLoss:
+    """Return the channels that a change takes away. Raises BadAccount with the warning until the admin confirms it."""
+    operations, name = running().operations, form["name"].strip()
+    loss = await channel_loss(operations.database, operations.notifications.routing.file, name, change)
+    async with state:
+        is_confirmed = bool(form["confirmed"]) and (state.warned_change, state.warned_name) == (change, name)
+        must_warn = bool(loss.before) and not is_confirmed
+        state.warned_change, state.warned_name = (change, name) if must_warn else ("", "")
+    if must_warn:
+        raise BadAccount(loss.before)
+    return loss
 
 
 def _row(credential: OwnCredential) -> CredentialRow:

@@ -77,6 +77,14 @@ class Every(_InBrowser):
     on_tick: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
+class WhenShown(_InBrowser):
+    """Calls `on_shown` when it appears. Unlike `on_mount`, it works in a row of `rx.foreach`."""
+
+    tag = "WhenShown"
+
+    on_shown: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
+
+
 class Age(_InBrowser):
     """Shows the time that has passed since an ISO 8601 timestamp."""
 
@@ -109,6 +117,20 @@ class CommandMenu(rx.Component):
     pages: rx.Var[dict[str, str]]
 
 
+class DeviceCheck(rx.Component):
+    """Checks the browser's push subscription whenever the app opens, and says so if the device gets no more pages.
+
+    It checks again when `operator` or `done` changes, and calls `on_changed` after it has changed a device.
+    """
+
+    library = "$/public/push.js"
+    tag = "DeviceCheck"
+
+    operator: rx.Var[str]
+    done: rx.Var[int]
+    on_changed: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
+
+
 class _Session(rx.Component):
     library = "$/public/session.js"
 
@@ -125,6 +147,14 @@ class SignIn(_Session):
     on_signed_in: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
+class StaySignedIn(_Session):
+    """The button that makes the current session last for IC_SESSION_HOURS."""
+
+    tag = "StaySignedIn"
+
+    on_done: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
+
+
 class SignOut(_Session):
     """The button that ends the session and reloads the page."""
 
@@ -134,7 +164,9 @@ class SignOut(_Session):
 class Arrival(_Session):
     """Accepts an invitation or a QR code, or completes a single sign-on, if the URL has the matching parameters.
 
-    Otherwise, the component shows its children.
+    Otherwise, the component shows its children. `checklist` is the address that opens after an invitation is accepted.
     """
 
     tag = "Arrival"
+
+    checklist: rx.Var[str]

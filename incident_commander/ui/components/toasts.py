@@ -2,11 +2,12 @@
 
 import reflex as rx
 
+from ..account.channels_state import ChannelsState
 from ..operator import TOAST, OperatorState
 from ..ops.bulk.state import BulkState
 from ..ops.people_state import PeopleState
 from ..ops.state import LiveState
-from .browser import Confirmation, Shell
+from .browser import Confirmation, DeviceCheck, Shell
 from .panels import event_button
 
 
@@ -19,7 +20,10 @@ def toasts() -> rx.Component:
         done=OperatorState.done,
         operator=OperatorState.operator,
     )
-    return rx.el.div(shell, _result(), class_name="toasts")
+    device = DeviceCheck.create(
+        operator=OperatorState.operator, done=OperatorState.done, on_changed=ChannelsState.enter
+    )
+    return rx.el.div(device, shell, _result(), class_name="toasts")
 
 
 def _result() -> rx.Component:

@@ -3,10 +3,12 @@
 import reflex as rx
 
 from ...views.operator import ApprovalRow, ArgumentRow
+from ..components.browser import WhenShown
 from ..components.dialogs import dialog, opener
 from ..components.icons import icon
-from ..components.operator import checkbox, control_form, for_operators, hidden, problem, reason, submit
+from ..components.operator import SIGNED_IN, checkbox, control_form, for_operators, hidden, may, problem, reason, submit
 from ..components.panels import expandable, fact, muted, rows
+from .approvers_state import ApproversState
 from .controls_state import APPROVALS, ARGUMENT, ControlState
 from .people import IS_REAL
 from .state import LiveState
@@ -21,14 +23,15 @@ def approvals() -> rx.Component:
 
 
 def _approval(row: ApprovalRow) -> rx.Component:
+    answers = rx.fragment(
+        opener("Deny", "deny", "danger"),
+        rx.cond(IS_REAL, opener("Fix it myself", "by-hand")),
+        opener("Approve", "approve", "primary"),
+    )
     return rx.el.section(
-        rx.el.div(rx.el.h2(row.text), _summary(row), _disagreement(row)),
-        rx.el.div(
-            opener("Deny", "deny", "danger"),
-            rx.cond(IS_REAL, opener("Fix it myself", "by-hand")),
-            opener("Approve", "approve", "primary"),
-            class_name="buttons",
-        ),
+        rx.el.div(rx.el.h2(row.text), _summary(row), _disagreement(row), _refusal(row)),
+        rx.el.div(rx.cond(_is_refused(row), opener("See the plan", "approve"), answers), class_name="buttons"),
+        WhenShown.create(on_shown=ApproversState.look),
         _approve(row),
         _deny(row, "deny", "Deny", reason("Why are you denying it?")),
         _deny(
@@ -45,6 +48,24 @@ def _approval(row: ApprovalRow) -> rx.Component:
         data_plan=row.plan,
         data_incident=row.incident_id,
     )
+
+
+def _knows_approvers(row: ApprovalRow) -> rx.Var[bool]:
+    return rx.Var.create(ApproversState.request) == f"{row.incident_id} {row.plan}"
+
+
+def _has_refusal(row: ApprovalRow) -> rx.Var[bool]:
+    return _knows_approvers(row) & (ApproversState.refusal != "")
+
+
+def _is_refused(row: ApprovalRow) -> rx.Var[bool]:
+    """Return whether the viewer cannot answer. Without the role, that is known before the approvers have loaded."""
+    return _has_refusal(row) | (SIGNED_IN & ~may("approve"))
+
+
+def _refusal(row: ApprovalRow) -> rx.Component:
+    shown = rx.el.div(icon("users"), rx.el.p(ApproversState.refusal), class_name="callout", data_tone="warn")
+    return rx.cond(_has_refusal(row), shown)
 
 
 def _guards_note() -> rx.Component:
@@ -70,11 +91,15 @@ def _approve(row: ApprovalRow) -> rx.Component:
         rx.el.h3(row.text, class_name="approval-what", tab_index=-1, data_first=""),
         _summary(row),
         _disagreement(row),
+        _refusal(row),
         rx.el.dl(
             fact("Why", row.rationale),
             fact("Also affected", row.blast_radius),
             rx.cond(row.undo != "", fact("Undo", row.undo)),
-            rx.cond(row.approvers != "", fact("Who may approve", row.approvers)),
+            rx.cond(
+                _knows_approvers(row) & ~_has_refusal(row) & (ApproversState.names != ""),
+                fact("Who may approve", ApproversState.names),
+            ),
             fact(
                 "Checks after the action",
                 rx.fragment(rows(row.checks, rx.el.li, class_name="approval-checks"), _guards_note()),
@@ -88,37 +113,41 @@ def _approve(row: ApprovalRow) -> rx.Component:
             rx.el.p(row.votes, ". Answer by ", row.expires, " UTC."),
             rx.el.p("Plan fingerprint: ", rx.el.code(row.plan)),
         ),
-        control_form(
-            _about(row),
-            hidden("shown", row.disagreement_key),
-            expandable(
-                "Change the arguments, or add a reason",
-                rx.cond(row.arguments, muted("If you change the plan, the agents vote on it again.")),
-                rx.foreach(row.arguments, _argument),
-                reason("Reason (optional)", required=False),
-            ),
-            rx.cond(
-                row.may_cover_class & (LiveState.about.kind != "fix"),
-                checkbox(
-                    "Also approve later plans with the action ",
-                    row.action,
-                    " for this incident",
-                    name="class",
-                    wide=True,
-                ),
-            ),
-            problem(APPROVALS),
-            for_operators(submit("Approve", APPROVALS), to="answer", right="approve"),
-            on_submit=ControlState.approve,
-            reset=False,
+        rx.cond(~_is_refused(row), _approval_form(row)),
+    )
+
+
+def _approval_form(row: ApprovalRow) -> rx.Component:
+    return control_form(
+        _about(row),
+        hidden("shown", row.disagreement_key),
+        expandable(
+            "Change the arguments, or add a reason",
+            rx.cond(row.arguments, muted("If you change the plan, the agents vote on it again.")),
+            rx.foreach(row.arguments, _argument),
+            reason("Reason (optional)", required=False),
         ),
+        rx.cond(
+            row.may_cover_class & (LiveState.about.kind != "fix"),
+            checkbox(
+                "Also approve later plans with the action ",
+                row.action,
+                " for this incident",
+                name="class",
+                wide=True,
+            ),
+        ),
+        problem(APPROVALS),
+        for_operators(submit("Approve", APPROVALS), to="answer", right="approve"),
+        on_submit=ControlState.approve,
+        reset=False,
     )
 
 
 def _deny(row: ApprovalRow, name: str, title: str, *fields: rx.Component) -> rx.Component:
     answer = for_operators(submit(title, APPROVALS, "danger"), to="answer", right="approve")
     form = control_form(_about(row), *fields, answer, on_submit=ControlState.deny, reset=False)
-    return dialog(name, title, rx.el.p(row.text), form, problem(APPROVALS))
+    return dialog(name, title, rx.el.p(row.text), _refusal(row), rx.cond(~_is_refused(row), form), problem(APPROVALS))
 
 
 def _about(row: ApprovalRow) -> rx.Component:

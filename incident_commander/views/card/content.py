@@ -27,6 +27,7 @@ class Summary:
         cause: The cause or the best guess, followed by the model's disagreement if there is one.
         next_step: The next step, or the plan if `needs_approval` is set.
         escalation: The start of the sentence about the next page, whose time is `escalates_at`.
+        approval_refusal: Whom to ask, if the reader cannot approve the plan.
     """
 
     severity: str
@@ -40,6 +41,7 @@ class Summary:
     escalation: str
     escalates_at: datetime | None
     plot: ChartView | None
+    approval_refusal: str = ""
 
 
 async def summary_of(

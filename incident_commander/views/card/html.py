@@ -25,7 +25,7 @@ def card_page(summary: Summary, offer: Offer) -> str:
     cause = f'<p class="cause">{_with_times(summary.cause, summary.began_at)}</p>' if summary.cause else ""
     symptom = f"<p>{escape(summary.symptom)}</p>" if summary.symptom else ""
     above = _heading(summary) + symptom + cause + (_plot(summary.plot) if summary.plot else "")
-    below = f'<p class="callout" data-tone="warn">{escape(summary.handover)}</p>' if summary.handover else ""
+    below = _warnings(summary.approval_refusal, summary.handover)
     if summary.escalates_at is not None:
         below += f'<p class="soft">{escape(summary.escalation)} at {_time(summary.escalates_at)}.</p>'
     if offer.state:
@@ -47,7 +47,7 @@ def approval_page(summary: Summary, asked: ApprovalRow, approver: str, incident_
     content = (
         f'{_heading(summary)}<section class="step"><h2>Proposed fix</h2><p class="cause">{escape(asked.text)}</p>'
         f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p></section>"
-        + "".join(f'<p class="callout" data-tone="warn">{escape(each)}</p>' for each in warnings if each)
+        + _warnings(*warnings)
         + f"<details><summary>Reasons and checks</summary><p>{escape(asked.rationale)}</p>"
         f"<h2>Also affected</h2><p>{escape(asked.blast_radius)}</p>"
         f"<h2>Checks after the action</h2><ul>{checks}</ul></details>"
@@ -77,6 +77,10 @@ def _heading(summary: Summary) -> str:
         f'<p class="soft"><span class="severity">{summary.severity.capitalize()}</span> since '
         f"{_time(summary.began_at)}</p><h1>{escape(summary.title)}</h1>"
     )
+
+
+def _warnings(*sentences: str) -> str:
+    return "".join(f'<p class="callout" data-tone="warn">{escape(each)}</p>' for each in sentences if each)
 
 
 def _next_step(label: str, step: str, room: int) -> str:

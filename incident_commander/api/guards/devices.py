@@ -1,0 +1,64 @@
+"""The route with which the app checks its push subscription."""
+
+from fastapi import APIRouter, Request
+from pydantic import Field
+
+from ...access.authenticator import LONGEST_NAME
+from ...access.identity import Identity
+from ...domain.base import Value
+from ...paging.channels.web_push import Subscription
+from ...paging.personal.device_check import DeviceState, KnownDevice, check_device
+from ..body import body_of, read_as
+from ..services import ApiServices
+
+LONGEST_ENDPOINT = 4096
+
+
+class BrowserSubscription(Value):
+    """A browser's push subscription."""
+
+    endpoint: str = Field(max_length=LONGEST_ENDPOINT, repr=False)
+    p256dh: str = Field(max_length=256, repr=False)
+    auth: str = Field(max_length=256, repr=False)
+
+
+class DeviceReport(Value):
+    """The account, name and endpoint that the browser had at its last check, and its subscription now.
+
+    The account defaults to the caller's. The subscription is null if the browser has none.
+    """
+
+    account: str = Field(default="", max_length=LONGEST_NAME)
+    name: str = Field(default="", max_length=LONGEST_NAME)
+    endpoint: str = Field(max_length=LONGEST_ENDPOINT, repr=False)
+    subscription: BrowserSubscription | None
+
+
+class DeviceStatus(Value):
+    """Whether the device gets pages, and what the browser remembers for its next check."""
+
+    state: DeviceState
+    account: str
+    name: str
+    push_key: str = Field(description="The key for a new subscription. It is empty unless the owner is signed in.")
+
+
+def devices_router(services: ApiServices, identity: Identity) -> APIRouter:
+    """Create the route `POST /api/account/devices/check`."""
+    router = APIRouter(tags=["people"])
+
+    @router.post(
+        "/api/account/devices/check", summary="Check a browser's push subscription", openapi_extra=body_of(DeviceReport)
+    )
+    async def check(request: Request) -> DeviceStatus:
+        """A device without a subscription stops counting as a channel. A repair needs the session of its owner."""
+        report, who = await read_as(DeviceReport, request), await identity.or_nobody(request)
+        channels, account = services.operations.personal_channels, report.account or who.name
+        is_owner = who.has_account and who.name.lower() == account.lower()
+        current = Subscription(**report.subscription.model_dump()) if report.subscription else None
+        known = KnownDevice(account, report.name, report.endpoint)
+        state, name = await check_device(channels, known, current, is_owner=is_owner)
+        push_key = await channels.public_key() if is_owner else ""
+        return DeviceStatus(state=state, account=account, name=name, push_key=push_key)
+
+    return router

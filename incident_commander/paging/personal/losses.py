@@ -1,0 +1,66 @@
+"""Warns an admin of the personal channels that a new invitation or a revocation takes away."""
+
+from dataclasses import dataclass
+from typing import Literal
+
+from ...domain.texts.wording import listed
+from ...store import Database
+from ..routes.routing_file import RoutingFile
+from .stored import Address, Device, Stored
+
+AccountChange = Literal["invite", "revoke"]
+
+
+@dataclass(frozen=True, slots=True)
+class ChannelLoss:
+    """The warnings to show before and after a change to an account. Both are empty if no warning is needed."""
+
+    before: str = ""
+    after: str = ""
+
+
+async def channel_loss(database: Database, routes: RoutingFile | None, name: str, change: AccountChange) -> ChannelLoss:
+    """Return the warnings for a change to the account `name`. Call this before making the change.
+
+    An invitation gets a warning if it disables a push device. A revocation is meant to remove channels, so it gets one
+    only if it leaves a person in the routes without any.
+    """
+    async with database.read() as unit:
+        account = await unit.accounts.get(name.strip())
+        if account is None:
+            return ChannelLoss()
+        entries = await Stored(database, unit).entries(account.name)
+    devices = [each.name for each in entries if isinstance(each, Device)]
+    has_address = any(isinstance(each, Address) for each in entries)
+    dependants = _without_other_channel(routes, account.name)
+    if change == "invite" and devices:
+        return _after_invitation(account.name, devices, "" if has_address else dependants)
+    if change == "revoke" and (devices or has_address) and dependants:
+        return _after_revocation(account.name, dependants)
+    return ChannelLoss()
+
+
+def _without_other_channel(routes: RoutingFile | None, account: str) -> str:
+    """Return the names of the people in the routes who are paged only on the account's personal channels."""
+    people = routes.people if routes else {}
+    return listed(
+        [name for name, each in people.items() if each.account.lower() == account.lower() and not each.notify]
+    )
+
+
+def _after_invitation(account: str, devices: list[str], unreachable: str) -> ChannelLoss:
+    which = f"the push devices of {account} ({', '.join(devices)})"
+    before, after = f"A new invitation disables {which}.", f"The invitation disabled {which}."
+    if not unreachable:
+        return ChannelLoss(before, f"{after} They must add each device again.")
+    effect = f"Pages cannot reach {unreachable} until they accept the invitation and add a device again."
+    advice = "If they are on call, add an override on the On call page."
+    return ChannelLoss(f"{before} {effect} {advice}", f"{after} {effect} {advice}")
+
+
+def _after_revocation(account: str, unreachable: str) -> ChannelLoss:
+    advice = "Replace them in the schedules and routes on the On call page."
+    return ChannelLoss(
+        f"Revoking access deletes the channels of {account}, so pages will no longer reach {unreachable}. {advice}",
+        f"The channels of {account} were deleted, so pages no longer reach {unreachable}. {advice}",
+    )

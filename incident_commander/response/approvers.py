@@ -1,0 +1,65 @@
+"""Tells a person whether they may answer an approval request, and who can."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from ..access import Operator
+from ..access.accounts import Accounts
+from ..domain.base import Digest, IncidentId
+from ..domain.record import IncidentRecord
+from ..store import UnknownIncident
+
+MOST_NAMED = 5
+"""The most approvers that a sentence names."""
+
+
+@dataclass(frozen=True, slots=True)
+class Approvers:
+    """Those who can answer the approval request for a plan, and whether the person who asked is one of them."""
+
+    plan: Digest
+    names: Sequence[str]
+    may_answer: bool
+
+    @property
+    def advice(self) -> str:
+        """A sentence that says whom to ask."""
+        return whom_to_ask(self.names)
+
+
+async def approvers_for(accounts: Accounts, who: Operator, incident_id: IncidentId) -> Approvers | None:
+    """Return who can answer an incident's open approval request.
+
+    Return None if there is no request, or if `who` must not see the names because they are not signed in or may not
+    read the incident.
+    """
+    if not who.name or not incident_id.isprintable():
+        return None
+    try:
+        async with accounts.database.read(urgent=True) as unit:
+            incident = await unit.incidents.get(incident_id)
+            if incident.status != "awaiting_approval" or not who.rights.has("read", incident.established_services):
+                return None
+            record = IncidentRecord(incident, await unit.ledger.of_incident(incident_id))
+    except UnknownIncident:
+        return None
+    plan = record.plan(record.request.plan) if record.request else None
+    if plan is None or plan.action is None:
+        return None
+    service, named = plan.action.target, record.authorisation.approvers if record.authorisation else ()
+    return Approvers(plan.digest, await accounts.approvers(service, named), may_approve(who, service, named))
+
+
+def may_approve(who: Operator, service: str, named_by_policy: Sequence[str]) -> bool:
+    """Return whether a person has the role for the service, and is among the policy's approvers if it names any."""
+    return who.rights.has("approve", [service]) and (not named_by_policy or who.name in named_by_policy)
+
+
+def whom_to_ask(names: Sequence[str]) -> str:
+    """Return a sentence that names the approvers, or that says what to do if there are none."""
+    if not names:
+        return "Nobody with an account can approve, so ask an admin."
+    if len(names) > MOST_NAMED:
+        return f"Ask {', '.join(names[:MOST_NAMED])} or another approver."
+    *others, last = names
+    return f"Ask {', '.join(others)} or {last}." if others else f"Ask {last}."

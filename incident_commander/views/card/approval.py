@@ -1,0 +1,26 @@
+"""Decides what the card says to a person who cannot answer the approval request."""
+
+from ...access import Operator
+from ...access.accounts import Accounts
+from ...response.approvers import whom_to_ask
+from ...response.pending_approval import PendingApproval
+
+CANNOT_APPROVE = "You cannot approve this fix."
+
+
+async def approval_refusal(
+    accounts: Accounts, asked: PendingApproval, reader: Operator, paged_account: str, *, may_read: bool
+) -> str:
+    """Return what to tell a reader who cannot approve. It is empty if signing in may be all that they need.
+
+    Only a reader who is signed in and may read the incident sees the names of the approvers.
+
+    Args:
+        paged_account: The account of the person for whom the link was made. It is empty if they have none.
+    """
+    names = await accounts.approvers(asked.target, asked.approvers)
+    if reader.name:
+        return f"{CANNOT_APPROVE} {whom_to_ask(names)}" if may_read else CANNOT_APPROVE
+    if paged_account and paged_account.lower() not in map(str.lower, names):
+        return f"{CANNOT_APPROVE} Sign in to see who can."
+    return ""

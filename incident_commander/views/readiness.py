@@ -1,0 +1,71 @@
+"""The checklist that a person sees after accepting an invitation: how long they stay signed in, and who may approve."""
+
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
+
+from ..access import Operator
+from ..access.holders import approvers
+from ..access.identity import SHORT_SESSION, Identity
+from ..actions.irreversible import PersonForIrreversible
+from ..actions.policy import FilePolicy
+from ..domain.base import Value
+from ..domain.ports import Policy
+from ..domain.texts.messages import some_of
+from ..response.approvers import MOST_NAMED, whom_to_ask
+
+
+class Readiness(Value):
+    """What the checklist says about the viewer's session and about their right to approve.
+
+    Attributes:
+        signed_in_until: When the session expires. It is empty if a proxy signs the viewer in.
+        stays_signed_in: Whether the session outlasts the browser, or the viewer has no choice about that.
+        approval: Whether the viewer may approve fixes, and whom to ask if not.
+    """
+
+    signed_in_until: str = ""
+    stays_signed_in: bool = False
+    approval: str = ""
+
+
+async def readiness_of(identity: Identity, policy: Policy, who: Operator) -> Readiness:
+    """Return the checklist's facts for a person who is signed in with their own account."""
+    async with identity.accounts.database.read() as unit:
+        session = await unit.accounts.credential(who.proof, datetime.now(UTC))
+    life = session.expires_at - session.created_at if session else timedelta.max
+    named, is_open = _policy_approvers(policy)
+    if who.rights.has_somewhere("approve") and (is_open or who.name in named):
+        approval = _own_right(who, has_named_approvers=bool(named))
+    else:
+        approval = f"You cannot approve fixes. {await _whom_to_ask(identity, who, () if is_open else named)}"
+    return Readiness(
+        signed_in_until=session.expires_at.isoformat() if session else "",
+        stays_signed_in=life > SHORT_SESSION,
+        approval=approval,
+    )
+
+
+def _own_right(who: Operator, *, has_named_approvers: bool) -> str:
+    services = who.rights.within("approve")
+    right = f"You can approve fixes for {'all services' if services is None else some_of(services, MOST_NAMED)}."
+    return f"{right} The policy may reserve some fixes for other people." if has_named_approvers else right
+
+
+async def _whom_to_ask(identity: Identity, who: Operator, named_by_policy: Sequence[str]) -> str:
+    """Name those who can approve for the services of `who`, or for all services if `who` is not limited to some."""
+    accounts = identity.accounts
+    async with accounts.database.read() as unit:
+        everybody = await unit.accounts.all()
+    services = who.rights.within("respond") or ("",)
+    lists = (approvers(everybody, each, named_by_policy, accounts.teams, accounts.group_roles) for each in services)
+    return whom_to_ask(sorted({name for names in lists for name in names}))
+
+
+def _policy_approvers(policy: Policy) -> tuple[list[str], bool]:
+    """Return everybody whom the policy names as an approver, and whether it also lets others approve some plans."""
+    if isinstance(policy, PersonForIrreversible):
+        return _policy_approvers(policy.wrapped)
+    if not isinstance(policy, FilePolicy):
+        return [], True
+    lists = [rule.approvers or policy.approvers for rule in policy.rules if rule.decision != "deny"]
+    return sorted({name for names in lists for name in names or ()}), not lists or None in lists
