@@ -7,6 +7,7 @@ from tests.api.acting import TOKEN
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.e2e.test_pages import alert_body
+from tests.paging.on_call.rotations import with_two_rotations
 from tests.running import wait_until
 from tests.telemetry.json_server import Reply, json_server
 
@@ -143,3 +144,32 @@ def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
         page.get_by_role("link", name="Export").click()
     exported = download.value.path().read_text()
     assert ("[people.ben]" in exported, "s3cret" in exported + page.content(), viewer.errors) == (True, False, [])
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("width", [390, 1440])
+def test_a_spoilt_backup_is_confirmed_and_converted_and_a_long_list_has_pages(own, axe, width):
+    server, viewer, _ = own
+    routes = with_two_rotations()
+    routes["people"] |= {f"colleague {number}": {"notify": "json://127.0.0.1:9"} for number in range(30)}
+    server.act("PUT", ROUTES, {"revision": 0, "routes": routes}).raise_for_status()
+    page = viewer.open("/ops/on-call", width=width)
+    sign_in(page)
+    dialog = press(page, "Add an override")
+    dialog.get_by_label("Who is on call instead").select_option("dev")
+    expect(press(page, "Add the override")).to_contain_text("dev would be their own backup")
+    assert axe(page) == []
+    dialog.get_by_label("Add it anyway").check()
+    press(page, "Add the override")
+    expect(page.get_by_role("alert").filter(has_text="dev will be their own backup")).to_be_visible()
+
+    expect(press(page, "Use the next person as the backup")).to_contain_text("secondary: ana instead of dev")
+    assert (axe(page), page.evaluate("document.documentElement.scrollWidth")) == ([], width)
+    dialog.get_by_label("Save it anyway").check()
+    press(page, "Save")
+    expect(page.locator("[data-turn=now] strong")).to_have_text(["dev", "ana"])
+
+    page.get_by_role("link", name="People", exact=True).click()
+    page.get_by_role("link", name="Next page").click()
+    expect(page.locator("[data-recipient]")).to_have_count(10)
+    assert viewer.errors == []

@@ -52,3 +52,11 @@ async def test_a_risk_that_was_put_aside_notifies_nobody(site, how):
     assert await queued(site, routes(page_risks_outside=HOURS), 7) == []
     await site.service.restore(risk.id, "ana")
     assert len(await queued(site, routes(page_risks_outside=HOURS), 9)) == 2
+
+
+async def test_the_summary_reaches_a_team_whose_warnings_wait_for_working_hours(site):
+    document = document_of(routes())
+    nights = ["Mon-Thu 17:00-09:00 Europe/Berlin", "Fri 17:00-Mon 09:00 Europe/Berlin"]
+    document["routes"].insert(0, {"severities": "medium", "hours": nights, "notify": []})
+    assert await queued(site, routes_of(document), 0, 4) == []
+    assert await queued(site, routes_of(document), 6, 7) == [("orders", False)]

@@ -6,6 +6,6 @@ from ...domain.base import Value
 from ...paging.on_call.threads import computed
 
 
-async def answer(value: Value) -> Response:
+async def answer(value: Value, *, for_viewer: bool = False) -> Response:
     """Return a value as a JSON response."""
-    return Response(await computed(value.model_dump_json), media_type="application/json")
+    return Response(await computed(value.model_dump_json, for_viewer=for_viewer), media_type="application/json")

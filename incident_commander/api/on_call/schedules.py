@@ -37,7 +37,8 @@ def schedules_router(database: Database, notifications: Notifications, server: s
         "/api/on-call", summary="Who is on call now, next and in the coming week", response_model=OnCallOverview
     )
     async def on_call(offset: _Offset = 0, limit: _Limit = MAX_LISTED) -> Response:
-        return await answer(await overview(database, notifications, server, utc_now(), slice(offset, offset + limit)))
+        found = await overview(database, notifications, server, utc_now(), slice(offset, offset + limit))
+        return await answer(found, for_viewer=True)
 
     @router.get(
         "/api/on-call/calendar.ics", summary="Shifts as iCalendar", response_class=Response, responses=_CALENDAR
@@ -50,7 +51,7 @@ def schedules_router(database: Database, notifications: Notifications, server: s
             if name and name not in names:
                 raise Refused(404, field, name, f"there is no such {field}", "GET /api/on-call lists them")
         headers = {"Cache-Control": "no-store", "Content-Disposition": 'attachment; filename="on-call.ics"'}
-        written = await computed(partial(calendar_of, known.snapshot(), schedule, person, utc_now()))
+        written = await computed(partial(calendar_of, known.snapshot(), schedule, person, utc_now()), for_viewer=True)
         return Response(written, headers=headers, media_type="text/calendar")
 
     @router.get(

@@ -5,11 +5,11 @@ notice. The people who were last announced are compared with those on call now, 
 result in a single notice.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
-from ...domain.alert import SEVERITIES
+from ...domain.alert import SEVERITIES, Alert
 from ...domain.base import UtcDatetime, Value, utc_now
 from ...domain.incident import Incident
 from ...store import Database, Unit
@@ -53,7 +53,9 @@ async def send_notices(database: Database, notifications: Notifications, now: da
         return
     async with database.read() as unit:
         incidents = await unit.incidents.unfinished(practice=False)
-        alerts = {each.id: [*map(RouteCriteria.of, await unit.alerts.of_incident(each.id))] for each in incidents}
+        paged = {
+            each.id: _paged_names(notifications, await unit.alerts.of_incident(each.id), now) for each in incidents
+        }
     async with database.write() as unit:
         before = await _announced(unit)
         after = _due(on_call, before, now)
@@ -61,7 +63,7 @@ async def send_notices(database: Database, notifications: Notifications, now: da
         for name, new in after.items():
             old = before.get(name, _Announced())
             if old.people is not None and new.people is not None and old.people != new.people:
-                own = [each for each in incidents if _pages(notifications, name, alerts[each.id], now)]
+                own = [each for each in incidents if name in paged[each.id]]
                 notices += _handover(on_call, name, old.people, new.people, own, now)
             if new.warned_at != old.warned_at:
                 notices.append(_gap_warning(on_call, name, now))
@@ -98,10 +100,10 @@ def _due(on_call: OnCall, before: Mapping[str, _Announced], now: datetime) -> di
     return due
 
 
-def _pages(notifications: Notifications, schedule: str, alerts: Sequence[RouteCriteria], now: datetime) -> bool:
-    """Return whether any of an incident's alerts has a route that uses the given schedule."""
-    routes = (route for each in alerts for route in notifications.routing.routes_for(each, now))
-    return any(schedule in (*route.notify, *route.then) for route in routes)
+def _paged_names(notifications: Notifications, alerts: Iterable[Alert], now: datetime) -> set[str]:
+    """Return the schedules, people and channels in the routes of an incident's alerts."""
+    routes = (route for each in alerts for route in notifications.routing.routes_for(RouteCriteria.of(each), now))
+    return {name for route in routes for name in (*route.notify, *route.then)}
 
 
 def _handover(

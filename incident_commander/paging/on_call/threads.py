@@ -7,13 +7,15 @@ from weakref import WeakKeyDictionary
 
 T = TypeVar("T")
 
-_LOCKS: WeakKeyDictionary[asyncio.AbstractEventLoop, asyncio.Lock] = WeakKeyDictionary()
+_LOCKS: WeakKeyDictionary[asyncio.AbstractEventLoop, dict[bool, asyncio.Lock]] = WeakKeyDictionary()
 
 
-async def computed(work: Callable[[], T]) -> T:
+async def computed(work: Callable[[], T], *, for_viewer: bool = False) -> T:
     """Return the result of `work`, which runs in a thread and must use only snapshots of the routes and schedules.
 
-    Only one such computation runs at a time, because each further thread would slow the event loop down.
+    Computations run one at a time, because each further thread would slow the event loop down. Those for viewers have
+    a queue of their own, so that many viewers cannot delay an override or an edit.
     """
-    async with _LOCKS.setdefault(asyncio.get_running_loop(), asyncio.Lock()):
+    locks = _LOCKS.setdefault(asyncio.get_running_loop(), {})
+    async with locks.setdefault(for_viewer, asyncio.Lock()):
         return await asyncio.to_thread(work)

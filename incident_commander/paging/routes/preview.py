@@ -1,6 +1,6 @@
 """Shows who routes would page, and finds the changes to them that need a confirmation."""
 
-import math
+import sys
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime
@@ -106,7 +106,7 @@ def _newly(
     """Yield each route that does more harm to alerts of a severity than before, or does it to more of them."""
     was, will_be = (_Harmful(routing, severity, harm) for routing in (before, after))
     # For each route that came first, the latest place that it or a route before it has now.
-    places = (will_be.harmless.get(conditions, math.inf) for conditions in was.harmless)
+    places = (will_be.harmless.get(conditions, sys.maxsize) for conditions in was.harmless)
     shield_ends = list(accumulate(places, max, initial=0))
     known: dict[str, list[tuple[float, int]]] = defaultdict(list)
     for _, route, amount, shielded_by in was.routes:

@@ -53,7 +53,7 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         if each.name in people
     }
     warnings = (*found.unreachable, *found.missing_backups, found.routes_difference, *found.routes_warnings)
-    return await computed(lambda: _lists(found, routing, rights, expired, part)) | {
+    return await computed(lambda: _lists(found, routing, rights, expired, part), for_viewer=True) | {
         "tab": tab,
         "page": page,
         "pages": pages,

@@ -136,8 +136,8 @@ async def overview(
         events = await unit.ledger.newest_of(INSTALLATION, _CHANGES, MOST_CHANGES)
     texts = ((event, event_text(event)) for event in sorted(events, key=lambda event: -event.sequence))
     changes = tuple(OverrideChange(at=each.occurred_at, title=text.title, detail=text.detail) for each, text in texts)
-    routing = snapshot(notifications.routing)
-    return await computed(lambda: _with_routes(found.updated({"changes": changes}), routing, keys, server, now, part))
+    found, routing = found.updated({"changes": changes}), snapshot(notifications.routing)
+    return await computed(lambda: _with_routes(found, routing, keys, server, now, part), for_viewer=True)
 
 
 def _with_routes(
