@@ -4,18 +4,22 @@ from collections.abc import Awaitable
 from decimal import Decimal
 from typing import Annotated
 
-from fastapi import APIRouter, Path, Request
+from fastapi import APIRouter, Path, Query, Request
 from pydantic import BaseModel, Field, StrictBool
 
 from ..access.form_fields import Ahead
 from ..domain.base import Value
 from ..domain.risk import RiskScore, TrackedRisk
+from ..domain.time_slices import in_slices
 from ..risks.service import ScanSource, UnknownRisk
 from ..store.manual_changes import NotPossible
 from .body import body_of, read_as
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
 from .services import ApiServices
+
+MAX_PAGE = 2000
+"""The most risks in one answer, which is then about 4 MB."""
 
 RiskKey = Annotated[str, Path(max_length=64)]
 _SEE_SOURCES = "GET /api/risks/sources lists the sources with their estimated costs"
@@ -25,10 +29,13 @@ class RiskList(BaseModel):
     """The current risks, the soonest first.
 
     `score` is an estimate for the last 30 days. It is null if you may read only some services.
+    `total` is present only if the answer does not have all risks, and `next_offset` only if more risks follow.
     """
 
     risks: list[TrackedRisk]
     score: RiskScore | None
+    total: int | None = Field(default=None, exclude_if=lambda total: total is None)
+    next_offset: int | None = Field(default=None, exclude_if=lambda offset: offset is None)
 
 
 class SourceList(BaseModel):
@@ -63,10 +70,20 @@ def risks_router(services: ApiServices) -> APIRouter:
     }
 
     @router.get("", responses={503: {"model": Problem}}, summary="The risks of the services that you may read")
-    async def listed(request: Request) -> RiskList:
+    async def listed(
+        request: Request,
+        limit: Annotated[int, Query(ge=1, le=MAX_PAGE, description="Maximum number of risks")] = MAX_PAGE,
+        offset: Annotated[int, Query(ge=0, description="Number of risks to skip")] = 0,
+    ) -> RiskList:
         (found, score), rights = await risks.listed(), request.user.rights
-        own = [each for each in found if rights.has("read", [each.service])]
-        return RiskList(risks=own, score=score if rights.has("read") else None)
+        own = [each async for each in in_slices(found) if rights.has("read", [each.service])]
+        page = own[offset : offset + limit]
+        return RiskList(
+            risks=page,
+            score=score if rights.has("read") else None,
+            total=len(own) if len(page) < len(own) else None,
+            next_offset=offset + limit if offset + limit < len(own) else None,
+        )
 
     @router.get("/sources", responses={503: {"model": Problem}}, summary="The sources, with the cost of scanning them")
     async def sources() -> SourceList:

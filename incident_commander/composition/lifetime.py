@@ -19,6 +19,7 @@ from ..paging.on_call.overrides import LOAD_SECONDS
 from ..process import installation_id
 from ..response import expiry
 from ..risks import notices as risk_notices
+from ..risks.routes import RiskRoutes
 from ..store import migrate
 from . import optional, spreading
 from .commander import Commander
@@ -116,7 +117,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         commander.scanner.run,
     ]
     if settings.risk_scan_minutes:
-        send = partial(risk_notices.send_notices, commander.database, commander.notifications)
+        send = partial(risk_notices.send_notices, commander.database, commander.notifications, RiskRoutes())
         jobs.append(every(commander.scanner.look_seconds, send))
     if (url := settings.heartbeat_url) is not None:
         heartbeat = Heartbeat(url, intake, commander.notifications.problem, commander.exports)

@@ -12,6 +12,7 @@ from ..domain.plan import Action
 from ..domain.ports import Environment, Environments
 from ..domain.risk import Risk, TrackedRisk
 from ..domain.texts import wording as text
+from ..domain.time_slices import in_slices
 from ..store import Database
 from ..store.manual_changes import NotPossible, append
 from ..store.risks import open_risk, put_risk
@@ -69,7 +70,7 @@ class FixAhead:
         """Start the fixes that a rule of the policy names and that nothing forbids now, once for each risk."""
         environment, started = await self.environments.environment(None), []
         now = await environment.clock.now()
-        for risk in risks:
+        async for risk in in_slices(risks):
             is_snoozed = risk.snoozed_until is not None and risk.snoozed_until > now
             if not risk.is_listed or risk.fix or risk.fixed_at or risk.dismissed_by or is_snoozed:
                 continue

@@ -6,7 +6,9 @@ from collections.abc import Sequence
 from ..analysis.anomalies.metric_kinds import words_in
 from ..analysis.meaning import measure_of
 from ..domain.alert import Alert
+from ..domain.incident import Incident
 from ..domain.risk import Risk, RiskKind
+from ..domain.time_slices import in_slices
 from ..store import Unit
 from ..telemetry.prometheus.expressions import metrics_in
 
@@ -29,15 +31,26 @@ async def covered(unit: Unit, risks: Sequence[Risk]) -> set[str]:
     Any incident of its services covers a defect. A resource is covered only by an alert about its kind, so that a slow
     service's expiring certificate is still reported. A response that fixes a risk ahead of time covers nothing.
     """
+    of_service: dict[str, list[Risk]] = {}
+    for risk in risks:
+        for service in (risk.service, *(risk.defect.affected if risk.defect else ())):
+            of_service.setdefault(service, []).append(risk)
     found: set[str] = set()
-    for incident in await unit.incidents.unfinished(practice=False) if risks else ():
-        services = set() if incident.risk else set(incident.services)
-        own = [each for each in risks if services & {each.service, *(each.defect.affected if each.defect else ())}]
-        alerts = await unit.alerts.of_incident(incident.id) if own else ()
-        for risk in own:
-            if risk.defect or any(_is_about(each, risk) for each in alerts if each.service == risk.service):
-                found.add(risk.id)
+    incidents = await unit.incidents.unfinished(practice=False) if risks else ()
+    async for incident in in_slices(each for each in incidents if not each.risk):
+        found |= await _covered_by(
+            unit, incident, [each for one in incident.services for each in of_service.get(one, ())]
+        )
     return found
+
+
+async def _covered_by(unit: Unit, incident: Incident, risks: Sequence[Risk]) -> set[str]:
+    alerts = await unit.alerts.of_incident(incident.id) if risks else ()
+    return {
+        risk.id
+        async for risk in in_slices(risks)
+        if risk.defect or any(_is_about(each, risk) for each in alerts if each.service == risk.service)
+    }
 
 
 def _is_about(alert: Alert, risk: Risk) -> bool:

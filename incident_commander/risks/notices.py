@@ -3,6 +3,7 @@
 What was sent is stored in the transaction that queues the message, so a restart neither repeats nor loses one.
 """
 
+import asyncio
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta, tzinfo
 
@@ -11,9 +12,8 @@ from ..domain.alert import Severity
 from ..domain.hours import WeeklyHours
 from ..domain.risk import TrackedRisk
 from ..domain.texts.wording import counted, one_line
-from ..ingest.identity import identify
-from ..ingest.stages import places_of
-from ..paging.routes.routing import RouteCriteria, Routing
+from ..domain.time_slices import in_slices
+from ..paging.routes.routing import Routing
 from ..paging.routes.routing_file import Route
 from ..paging.service import Notifications
 from ..paging.silenced import covers
@@ -21,48 +21,63 @@ from ..paging.silences import active_silences
 from ..response.fix_ahead import POLICY
 from ..store import Database
 from ..store.risks import open_risk, open_risks, put_risk
+from .routes import RiskRoutes
 
-ALERT_NAME = "Risk"
-"""The alert name under which routes and silences match a risk."""
 DAYTIME = range(9, 17)
 """The hours in which a route that states no working hours gets its summary."""
 TIME_TO_SETTLE = timedelta(hours=1)
 """How long after a fix a risk does not page, because its forecast still rests on the data from before."""
 MOST_LISTED = 10
+BETWEEN_SUMMARIES_SECONDS = 0.03
+"""Hundreds of routes begin their day together. Sending all their summaries at once would delay pages."""
 
 _SENT = "risk/summaries"
 _PAGING: tuple[Severity, ...] = ("critical", "high", "medium")
 
 
-async def send_notices(database: Database, notifications: Notifications) -> None:
-    """Queue the pages, the requests for approval and the summaries that are due."""
-    now, routing = database.now(), notifications.routing
+async def send_notices(database: Database, notifications: Notifications, routes: RiskRoutes | None = None) -> None:
+    """Queue the pages, the requests for approval and the summaries that are due.
+
+    Pass the same `routes` to every call, so that each risk is matched against the routes only once.
+    """
+    now, routing, routes = database.now(), notifications.routing, routes or RiskRoutes()
     async with database.read() as unit:
         risks, sent = await open_risks(unit.values), await unit.values.get(_SENT) or {}
         silences = [each for each in await active_silences(unit, now) if each.incident is None] if risks else []
+    routes.begin_round(routing, now)
+    may_page = routing.file is not None and any(each.page_risks_outside for each in routing.file.routes)
     teams: dict[str, tuple[Route, list[TrackedRisk]]] = {}
-    for risk in risks:
-        criteria = _criteria(risk, "medium")
-        if risk.dismissed_by or (risk.snoozed_until or now) > now or any(covers(each, criteria) for each in silences):
+    async for risk in in_slices(each for each in risks if not _is_set_aside(each, now)):
+        criteria, route = routes.match(risk, "medium", routing, now)
+        if any(covers(each, criteria) for each in silences):
             continue
-        if route := _route_to_page(risk, routing, now):
-            await _page(database, notifications, risk, route)
-        route = routing.route_for(criteria, now)
+        if may_page and (paged := _route_to_page(risk, routes, routing, now)):
+            await _page(database, notifications, risk, paged)
         if risk.fix != risk.announced_fix and not risk.fix_result:
             await _announce_fix(database, notifications, risk, route)
         if (day := _working_day(route, routing, now)) and sent.get(route.key) != day:
             teams.setdefault(route.key, (route, []))[1].append(risk)
-    for key, (route, own) in teams.items():
-        lines = [f"- {headline(each, now)} {each.advice}" for each in own[:MOST_LISTED]]
-        more = [f"- and {len(own) - MOST_LISTED:,} more"] if len(own) > MOST_LISTED else []
-        subject, body = (
-            f"Daily summary: {counted(len(own), 'risk')}",
-            "\n".join((*lines, *more, "", notifications.page)),
-        )
-        async with database.write() as unit:
-            sent, day = await unit.values.get(_SENT) or {}, _working_day(route, routing, now)
-            if sent.get(key) != day and await notifications.tell_route(unit, route, subject, body):
-                await unit.values.put(_SENT, {**sent, key: day})
+    for route, own in teams.values():
+        await _summarise(database, notifications, own, route, now)
+        await asyncio.sleep(BETWEEN_SUMMARIES_SECONDS)
+
+
+def _is_set_aside(risk: TrackedRisk, now: datetime) -> bool:
+    return bool(risk.dismissed_by) or (risk.snoozed_until or now) > now
+
+
+async def _summarise(
+    database: Database, notifications: Notifications, risks: Sequence[TrackedRisk], route: Route, now: datetime
+) -> None:
+    lines = [f"- {headline(each, now)} {each.advice}" for each in risks[:MOST_LISTED]]
+    more = [f"- and {len(risks) - MOST_LISTED:,} more"] if len(risks) > MOST_LISTED else []
+    subject = f"Daily summary: {counted(len(risks), 'risk')}"
+    body = "\n".join((*lines, *more, "", notifications.page))
+    async with database.write() as unit:
+        sent, day = await unit.values.get(_SENT) or {}, _working_day(route, notifications.routing, now)
+        if sent.get(route.key) != day and await notifications.tell_route(unit, route, subject, body):
+            await unit.values.put(_SENT, {**sent, route.key: day})
+    notifications.courier.wake()
 
 
 async def _page(database: Database, notifications: Notifications, risk: TrackedRisk, route: Route) -> None:
@@ -90,18 +105,12 @@ async def _announce_fix(database: Database, notifications: Notifications, risk: 
                 await put_risk(unit.values, stored.updated({"announced_fix": fix.id}))
 
 
-def _criteria(risk: TrackedRisk, severity: Severity) -> RouteCriteria:
-    about, labels = identify(risk.labels), {**risk.labels, "service": risk.service}
-    places = places_of(about.environment or "", about.namespace or "", about.scope)
-    return RouteCriteria(severity, (risk.service,), places, ALERT_NAME, labels, about.environment or "")
-
-
-def _route_to_page(risk: TrackedRisk, routing: Routing, now: datetime) -> Route | None:
+def _route_to_page(risk: TrackedRisk, routes: RiskRoutes, routing: Routing, now: datetime) -> Route | None:
     if risk.has_expired:
         return None
     if risk.paged_at or risk.defect or risk.misses or (risk.fixed_at and risk.at - risk.fixed_at < TIME_TO_SETTLE):
         return None
-    for route in (routing.route_for(_criteria(risk, severity), now) for severity in _PAGING):
+    for route in (routes.match(risk, severity, routing, now)[1] for severity in _PAGING):
         if (hours := route.page_risks_outside) and risk.expected_at < min(_later_starts(hours, now)):
             return route
     return None

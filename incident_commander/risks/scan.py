@@ -6,18 +6,20 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from operator import length_hint
 
 from ..analysis.risks import risk_of_defect
 from ..domain.ports import ChangesPort, SourceUnavailable
 from ..domain.risk import HISTORY, CapacityPort, TrackedRisk
 from ..domain.telemetry import Change, Window
+from ..domain.time_slices import PAUSE_SECONDS, in_slices, one_slice
 from ..response.workers import Workers
 from ..store import Database
 from ..store.risks import forget_outcomes, open_risks, unscored_risks
 from .assessing import ScanResult, needs_second_sighting, readings_of
 from .coverage import covered
 from .reading import MOST_QUERIES, SWITCHES, Progress, is_scanned, problem_of, progress_of, put_progress
-from .tracking import MISSES_TO_LEAVE, track
+from .tracking import MISSES_TO_LEAVE, only_waits_for_data, track
 
 LOOK_SECONDS = 60.0
 """How often the leader checks whether a scan is due, unless the interval is shorter."""
@@ -103,10 +105,11 @@ class Scanner:
                 await self._store(known, {}, now)
                 return Progress(cursor=last.cursor, tried_at=now, scanned_at=last.scanned_at)
             read = await port.capacities(window, MOST_QUERIES, last.cursor)
-            found = {each.id for each in read.found}
+            found = {each.id async for each in in_slices(read.found)}
             again = tuple({each.locator: None for each in known if each.defect is None and each.id not in found})
             capacities = (*read.found, *(await port.capacities_of(again, window) if again else ()))
-        readings = {risk.id: ScanResult(risk) for risk in (risk_of_defect(each, name, now) for each in read.defects)}
+        defects = [risk_of_defect(each, name, now) async for each in in_slices(read.defects)]
+        readings = {risk.id: ScanResult(risk) for risk in defects}
         found_at, changes = {each.id: each.found_at for each in known}, await self._changes(window)
         for start in range(0, len(capacities), RESOURCES_AT_ONCE):
             await self._make_way(patience)
@@ -125,10 +128,13 @@ class Scanner:
     async def _store(self, known: Sequence[TrackedRisk], readings: dict[str, ScanResult], now: datetime) -> None:
         async with self.database.read() as unit:
             hidden = await covered(unit, [each.risk for each in readings.values() if each.risk])
-        for key, reading in ({each.id: ScanResult() for each in known} | readings).items():
-            await asyncio.sleep(0)  # SQLite is used in the event loop, and a page must not wait for the write lock
-            async with self.database.write() as unit:
-                await track(unit, key, reading, now, is_covered=key in hidden)
+        missed = {each.id: ScanResult() for each in known if not only_waits_for_data(each, now)}
+        pending = iter((missed | readings).items())
+        while length_hint(pending):
+            async with self.database.write() as unit:  # briefly, because a page must not wait for the write lock
+                for key, reading in one_slice(pending):
+                    await track(unit, key, reading, now, is_covered=key in hidden)
+            await asyncio.sleep(PAUSE_SECONDS)
 
     async def _forget_except(self, sources: Sequence[str]) -> None:
         """Treat the risks of sources that are no longer connected as unreadable."""

@@ -44,6 +44,13 @@ async def track(unit: Unit, risk_id: str, reading: ScanResult, now: datetime, *,
         await put_risk(unit.values, risk)
 
 
+def only_waits_for_data(risk: TrackedRisk, now: datetime) -> bool:
+    """Return whether a risk has left the list, and another scan that misses it would change nothing."""
+    if risk.is_listed or risk.misses < MISSES_TO_LEAVE or risk.defect is not None or risk.has_expired:
+        return False
+    return _status(risk, ScanResult(), now) == "open"
+
+
 def _updated(risk: TrackedRisk, reading: ScanResult) -> TrackedRisk:
     if (new := reading.risk) is None:
         misses = min(risk.misses + 1, MISSES_TO_LEAVE)

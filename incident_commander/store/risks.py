@@ -1,15 +1,22 @@
 """Stores risks as named values: the open ones in full, and only the outcomes of those that were scored."""
 
+import asyncio
+from collections.abc import AsyncIterator
 from datetime import datetime
 from typing import Literal
 
 from ..domain.risk import RiskScore, TrackedRisk
+from ..domain.time_slices import PAUSE_SECONDS, in_slices
 from .values import Values
 
 Outcome = Literal["prevented", "came_true", "false_warning"]
 """How a forecast counts. `came_true` and `false_warning` are for forecasts that nobody acted on."""
 
 _OPEN, _SCORED = "risk/open/", "risk/scored/"
+_ROWS_AT_ONCE = 200
+
+_parsed: dict[str, TrackedRisk] = {}
+"""The risks of the last read by their JSON text. Most are unchanged at the next read, and parsing is the main cost."""
 
 
 async def open_risks(values: Values) -> list[TrackedRisk]:
@@ -19,8 +26,12 @@ async def open_risks(values: Values) -> list[TrackedRisk]:
 
 async def unscored_risks(values: Values) -> list[TrackedRisk]:
     """Return the risks that have not been scored yet, the soonest first, including those that have left the list."""
-    stored = [await values.get(name) for name in await values.names(_OPEN)]
-    return sorted((TrackedRisk.model_validate(each) for each in stored if each), key=lambda each: each.expected_at)
+    found: dict[str, TrackedRisk] = {}
+    async for document in _documents(values):
+        found[document] = _parsed[document] = _parsed.get(document) or TrackedRisk.model_validate_json(document)
+    for outdated in _parsed.keys() - found.keys():
+        del _parsed[outdated]
+    return sorted(found.values(), key=lambda each: each.expected_at)
 
 
 async def open_risk(values: Values, risk_id: str) -> TrackedRisk | None:
@@ -55,7 +66,22 @@ async def score(values: Values, start: datetime, end: datetime) -> RiskScore:
     days = (
         name for name in await values.names(_SCORED) if str(start.date()) <= name[len(_SCORED) :] <= str(end.date())
     )
-    stored = [each for name in days for each in (await values.get(name) or {}).items()]
-    outcomes = [outcome for key, outcome in stored if start <= datetime.fromisoformat(key.split()[0]) < end]
+    stored = [each async for name in in_slices(days) for each in (await values.get(name) or {}).items()]
+    outcomes = [
+        outcome async for key, outcome in in_slices(stored) if start <= datetime.fromisoformat(key.split()[0]) < end
+    ]
     prevented = outcomes.count("prevented")
     return RiskScore(prevented=prevented, unattended=len(outcomes) - prevented, came_true=outcomes.count("came_true"))
+
+
+async def _documents(values: Values) -> AsyncIterator[str]:
+    """Yield the JSON text of each unscored risk, and let other tasks run meanwhile."""
+    after = ""
+    while True:
+        documents = await values.documents(_OPEN, after, _ROWS_AT_ONCE)
+        async for document in in_slices(documents.values()):
+            yield document
+        if len(documents) < _ROWS_AT_ONCE:
+            return
+        after = next(reversed(documents))
+        await asyncio.sleep(PAUSE_SECONDS)

@@ -24,6 +24,12 @@ class Values(Repository):
         names = select(name).where(name.startswith(prefix, autoescape=True), name.endswith(suffix, autoescape=True))
         return list(await self._session.scalars(names))
 
+    async def documents(self, prefix: str, after: str, limit: int) -> dict[str, str]:
+        """Return the JSON texts of the first objects with this prefix whose names follow `after`, in order of name."""
+        name = col(ValueRow.name)
+        rows = select(name, col(ValueRow.document)).where(name.startswith(prefix, autoescape=True), name > after)
+        return {row.name: row.document for row in await self._session.execute(rows.order_by(name).limit(limit))}
+
     async def put(self, name: str, value: JsonObject) -> None:
         """Store an object under a name, replacing any existing object with that name."""
         await self._session.merge(ValueRow(name=name, document=_OBJECT.dump_json(value).decode("utf-8")))

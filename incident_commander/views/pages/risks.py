@@ -1,5 +1,6 @@
 """Builds the list of risks on /ops, with the sources that are scanned for them."""
 
+import asyncio
 import time
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -12,6 +13,7 @@ from ...domain.incident import Incident
 from ...domain.plan import Action
 from ...domain.risk import Risk, TrackedRisk
 from ...domain.texts import wording as text
+from ...domain.time_slices import in_slices
 from ...risks.service import ScanSource
 from ...store.risks import open_risks
 from ..charts import HEIGHT, WIDTH, ChartView, Curve, Row, Series, Tick, draw
@@ -93,10 +95,12 @@ class Risks:
         self._fixes: dict[str, Incident | None] = {}
         self._sources, self._offers = Background[list[ScanSource]](), Background[Action | None]()
         self._rest_until = 0.0
+        self._is_expired = False
+        self._reading = asyncio.Lock()
 
     def expire(self) -> None:
         """Make the next view read the risks again, so that a person sees the effect of a control at once."""
-        self._rest_until = 0.0
+        self._is_expired = True
         self._sources.due.clear()
 
     async def most_urgent(
@@ -135,19 +139,25 @@ class Risks:
             RiskRow(id=each.id, service=each.service, headline=headline(each, now), note=_folded(each, now))
             for each in folded[:most]
         ]
-        rows = [self._row(each, offers.get(each.id), now) for each in active[:most]]
+        rows = [self._row(each, offers.get(each.id), now) async for each in in_slices(active[:most])]
         return listing, tuple(rows), tuple(aside)
 
     async def _read(self, operations: Operations, within: tuple[str, ...] | None, now: datetime) -> list[TrackedRisk]:
-        if (began := time.monotonic()) >= self._rest_until:
-            async with operations.database.read() as unit:
-                self._open = found = await open_risks(unit.values)
-                self._fixes = {each.id: await unit.incidents.find(each.fix) for each in found if each.fix}
-            self._rest_until = began + REST_FACTOR * (time.monotonic() - began)
+        async with self._reading:
+            if self._is_expired or time.monotonic() >= self._rest_until:
+                await self._load(operations)
         own = (each for each in self._open if within is None or each.service.lower() in within)
         return sorted(
             own, key=lambda each: (bool(each.fixed_at), now + _DEFECT_DUE if each.defect else each.expected_at)
         )
+
+    async def _load(self, operations: Operations) -> None:
+        began, self._is_expired, self._rest_until = time.monotonic(), False, 0.0
+        async with operations.database.read() as unit:
+            found = await open_risks(unit.values)
+            fixes = {each.id: await unit.incidents.find(each.fix) async for each in in_slices(found) if each.fix}
+        self._open, self._fixes = found, fixes
+        self._rest_until = began + REST_FACTOR * (time.monotonic() - began)
 
     def _needs_approval(self, risk: TrackedRisk) -> bool:
         return (fix := self._fixes.get(risk.id)) is not None and fix.status == "awaiting_approval" and not risk.fixed_at
