@@ -1,20 +1,21 @@
 """Finds out what a service answered to a message, because Apprise reports only success or failure.
 
-Apprise sends with `requests` and `smtplib`. This module wraps a few of their methods, and the one that Apprise's
-plugins call before any network I/O. The wrappers have an effect only inside `observed`.
+`observed_requests` and `observed_smtplib` stand in for the two libraries. What is sent through them during a call of
+`observed` decides its result. The libraries themselves are not changed.
 """
-# ruff: noqa: ANN401 - the wrappers pass their arguments on
+# ruff: noqa: ANN401 - the stand-ins pass their arguments on
 
 import smtplib
 from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from functools import partial
 from http import HTTPStatus
 from http.client import responses
+from types import SimpleNamespace
 from typing import Any
 
 import requests
-from apprise import URLBase
 from urllib3.exceptions import InvalidHeader
 from urllib3.util import Retry
 
@@ -61,7 +62,7 @@ def observed(send: Callable[[], bool], fields: Mapping[str, str]) -> str:
     The reason never contains text from the request or the response, because both may contain the URL's secrets.
 
     Args:
-        send: Sends a message, and returns whether it believes that it succeeded.
+        send: Sends a message through the observed clients, and returns whether it believes that it succeeded.
         fields: Form fields to add to each HTTP request, for options of a service that Apprise lacks.
     """
     seen = _Observation(fields)
@@ -77,20 +78,29 @@ def observed(send: Callable[[], bool], fields: Mapping[str, str]) -> str:
     return "" if succeeded else _UNEXPLAINED
 
 
-def _request(session: requests.Session, method: str, url: str, *arguments: Any, **options: Any) -> requests.Response:
-    if (seen := _observation.get()) is None:
-        return _plain_request(session, method, url, *arguments, **options)
+def note_request() -> None:
+    """Note that a request is being sent with a protocol whose answers are not observed."""
+    _seen().has_sent = True
+
+
+def _seen() -> _Observation:
+    return _observation.get() or _Observation({})
+
+
+def _request(function: str, *arguments: Any, **options: Any) -> requests.Response:
+    """Call a function of `requests`, such as `post`, and note the answer."""
+    seen = _seen()
     if seen.fields and isinstance(options.get("data"), dict):
         options["data"] = {**options["data"], **seen.fields}
     seen.has_sent = True
     try:
-        response = _plain_request(session, method, url, *arguments, **options)
+        response: requests.Response = getattr(requests, function)(*arguments, **options)
     except requests.RequestException as error:
         seen.failures.append(f"it could not be reached ({type(error).__name__})")
         raise
     # After a permanent redirect, the client drops the message and only fetches the new address.
     moved = [each for each in response.history if each.status_code == HTTPStatus.MOVED_PERMANENTLY]
-    if moved and response.request.method != method.upper():
+    if moved and response.request.method != response.history[0].request.method:
         seen.failures.append(_http_failure(moved[0]))
     elif response.ok:
         seen.has_succeeded = True
@@ -117,35 +127,30 @@ def _http_failure(response: requests.Response) -> str:
     return limit
 
 
-def _connect(session: smtplib.SMTP, *arguments: Any, **options: Any) -> tuple[int, bytes]:
-    try:
-        return _plain_connect(session, *arguments, **options)
-    except OSError as error:
-        if (seen := _observation.get()) is not None:
-            seen.failures.append(f"the mail server could not be reached ({type(error).__name__})")
-        raise
+class _Smtp(smtplib.SMTP):
+    def connect(self, *arguments: Any, **options: Any) -> tuple[int, bytes]:
+        try:
+            return super().connect(*arguments, **options)
+        except OSError as error:
+            _seen().failures.append(f"the mail server could not be reached ({type(error).__name__})")
+            raise
 
-
-def _getreply(session: smtplib.SMTP) -> tuple[int, bytes]:
-    code, text = _plain_getreply(session)
-    if (seen := _observation.get()) is not None:
+    def getreply(self) -> tuple[int, bytes]:
+        code, text = super().getreply()
+        seen = _seen()
         is_about_data = seen.last_smtp_code == _SMTP_SEND_DATA
         seen.has_sent, seen.last_smtp_code = True, code
         seen.has_succeeded |= is_about_data and code < _SMTP_FIRST_ERROR
         if code >= _SMTP_FIRST_ERROR:
             is_refusal = code == _SMTP_TOO_LARGE or (is_about_data and code >= _SMTP_FIRST_PERMANENT)
             seen.failures.append((Refusal if is_refusal else str)(f"the mail server answered {code}"))
-    return code, text
+        return code, text
 
 
-def _throttle(plugin: URLBase, *arguments: Any, **options: Any) -> None:
-    if (seen := _observation.get()) is not None:
-        seen.has_sent = True
-    _plain_throttle(plugin, *arguments, **options)
+class _SmtpOverTls(_Smtp, smtplib.SMTP_SSL):
+    pass
 
 
-_plain_request, _plain_connect, _plain_getreply = requests.Session.request, smtplib.SMTP.connect, smtplib.SMTP.getreply
-_plain_throttle: Callable[..., None] = URLBase.throttle
-requests.Session.request = _request  # type: ignore[method-assign, assignment]
-smtplib.SMTP.connect, smtplib.SMTP.getreply = _connect, _getreply  # type: ignore[method-assign, assignment]
-URLBase.throttle = _throttle  # type: ignore[method-assign, assignment]
+_SENDING = ("request", "get", "head", "options", "post", "put", "patch", "delete")
+observed_requests = SimpleNamespace(**vars(requests) | {name: partial(_request, name) for name in _SENDING})
+observed_smtplib = SimpleNamespace(**vars(smtplib) | {"SMTP": _Smtp, "SMTP_SSL": _SmtpOverTls})

@@ -19,6 +19,7 @@ from .answers import observed
 from .followups import followup, pushover_tag
 from .message import COMMAND, LINK, NO_COMMAND, fits, fitted
 from .message import Message as Message
+from .observed_plugins import observe
 from .probes import Probed, probe
 
 TIMEOUT_SECONDS = 10.0
@@ -255,6 +256,7 @@ def _made(url: str, parameters: str = "") -> Apprise:
     made = Apprise(asset=AppriseAsset(service_timeout=0, async_mode=False))
     if made.add(f"{url}{'&' if '?' in url else '?'}{parameters}" if parameters else url):
         plugin = made[0]
+        observe(plugin)
         # In spite of its name this is the pause between two messages, by default 5.5 s.
         plugin.request_rate_per_sec = min(plugin.request_rate_per_sec, _LONGEST_PAUSE_SECONDS)
         # By default it gives up after 4 s, and a slow receiver would get the same page again and again.

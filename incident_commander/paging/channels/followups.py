@@ -12,12 +12,13 @@ from apprise.plugins.opsgenie import OPSGENIE_API_LOOKUP, NotifyOpsgenie
 from apprise.plugins.pagerduty import PAGERDUTY_API_LOOKUP, NotifyPagerDuty
 from apprise.plugins.pushover import NotifyPushover
 
+from .answers import observed_requests
 from .message import Message
 
 
 def followup(service: NotifyBase, message: Message) -> Callable[[], requests.Response] | None:
     """Return a function that sends a message's request, or None if Apprise can send the message itself."""
-    post = partial(requests.post, timeout=service.request_timeout, verify=service.verify_certificate)
+    post = partial(observed_requests.post, timeout=service.request_timeout, verify=service.verify_certificate)
     if message.acknowledging and isinstance(service, NotifyPagerDuty):
         key = service.dedup or message.key
         event = {"routing_key": service.integration_key, "event_action": "acknowledge", "dedup_key": key}

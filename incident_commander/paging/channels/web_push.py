@@ -17,7 +17,7 @@ from webpush import WebPush
 from webpush.types import WebPushSubscription
 from webpush.vapid import VAPID
 
-from .answers import observed
+from .answers import observed, observed_requests
 from .channel import TIMEOUT_SECONDS, BadChannel, Channel
 from .message import COMMAND, LINK, Message
 from .probes import Probed
@@ -165,7 +165,7 @@ class PushChannel(Channel):
         def post() -> bool:
             nonlocal status
             try:
-                with requests.post(
+                with observed_requests.post(
                     to.endpoint,
                     request.encrypted,
                     headers=headers,
