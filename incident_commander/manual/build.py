@@ -17,6 +17,7 @@ from pathlib import Path
 from ..domain.settings import PROJECT
 from ..ui.hosting.build import BASE_PLACEHOLDER, KEPT_BUILDS
 from ..ui.hosting.cache import BuildFailed, locked
+from ..ui.hosting.children import run_child
 from .moved import redirects
 from .sources import Sources
 
@@ -88,9 +89,7 @@ def _run(project: Path, module: list[str], failure: str) -> None:
     environment |= {"PYTHONPATH": str(project / "tools")}
     command = [sys.executable, "-m", *module]
     try:
-        done = subprocess.run(
-            command, cwd=project, env=environment, capture_output=True, text=True, timeout=STEP_SECONDS
-        )
+        done = run_child(command, cwd=project, env=environment, timeout_seconds=STEP_SECONDS)
     except subprocess.TimeoutExpired as error:
         raise BuildFailed(f"{failure} (no result after {STEP_SECONDS} seconds)") from error
     if done.returncode:

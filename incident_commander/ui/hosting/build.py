@@ -14,6 +14,7 @@ from pathlib import Path
 
 from ...domain.settings import PACKAGE, PROJECT
 from .cache import BuildFailed, locked
+from .children import run_child, watched_group
 from .node import node_environment
 
 BASE_PLACEHOLDER = "/__base_path__"
@@ -99,7 +100,7 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
     }
     command = [sys.executable, "-m", "reflex", "export", "--frontend-only", "--no-zip", "--loglevel", "warning"]
     with contextlib.nullcontext() if reusable else _downloading_packages(project, environment, lock):
-        done = subprocess.run(command, cwd=project, env=environment, capture_output=True, text=True, pass_fds=[lock])
+        done = run_child(command, cwd=project, env=environment, pass_fds=[lock])
     if done.returncode:
         raise BuildFailed(
             f"{done.stdout}{done.stderr}the pages could not be built; the build needs an npm registry "
@@ -113,8 +114,8 @@ def _build(cache: Path, lock: int, variables: Mapping[str, str]) -> Path:
 def _downloading_packages(project: Path, environment: Mapping[str, str], lock: int) -> Iterator[None]:
     """Install the JavaScript packages while Reflex compiles the pages.
 
-    Reflex then installs whatever is missing, and reports any error. npm holds the lock, so that the next build waits
-    for it if this process is killed.
+    Reflex then installs whatever is missing, and reports any error. npm holds the lock, so that the next build cannot
+    begin before it has ended.
     """
 
     def hand_over() -> None:
@@ -125,10 +126,13 @@ def _downloading_packages(project: Path, environment: Mapping[str, str], lock: i
     with tempfile.TemporaryDirectory(dir=project) as folder:
         shutil.copytree(project / "reflex.lock", folder, dirs_exist_ok=True)
         command = ["npm", "ci", "--silent", "--ignore-scripts", "--legacy-peer-deps"]
-        with subprocess.Popen(command, cwd=folder, env=environment, pass_fds=[lock]) as npm:
+        with watched_group() as group:
+            npm = subprocess.Popen(
+                command, cwd=folder, env=environment, pass_fds=[lock], stdin=subprocess.DEVNULL, process_group=group
+            )
             threading.Thread(target=hand_over, daemon=True).start()
             yield
-            npm.kill()
+        npm.wait()
 
 
 def _publish(web: Path, pages: Path) -> None:

@@ -8,13 +8,17 @@ import re
 import shutil
 import subprocess
 import sys
+import threading
+import time
 from pathlib import Path
 
 from ...domain.settings import read_settings
 from .cache import BuildFailed, cache_folder, locked
+from .children import run_child
 
 _PINNED = Path(__file__).with_name("node-requirements.txt")
 _OLDEST = (22, 22)
+_WATCH_SECONDS = 0.2
 
 
 def node_environment(cache: Path) -> dict[str, str]:
@@ -63,7 +67,7 @@ def _installed(tools: Path) -> Path:
                 shutil.rmtree(download)
             pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-cache-dir", "--no-user", "--require-hashes"]
             command = [*pip, "--no-compile", "--only-binary=:all:", f"--target={download}", "-r", str(_PINNED)]
-            done = subprocess.run(command, capture_output=True, text=True, pass_fds=[lock])
+            done = run_child(command, pass_fds=[lock])
             if done.returncode:
                 raise BuildFailed(
                     f"{done.stderr}pip could not install Node.js to build the pages; check PIP_INDEX_URL, "
@@ -80,5 +84,12 @@ def _installed(tools: Path) -> Path:
     return home / "bin"
 
 
-if __name__ == "__main__":  # scripts/up installs Node.js while the server starts
+def _exit_after(parent: int) -> None:
+    while os.getppid() == parent:
+        time.sleep(_WATCH_SECONDS)
+    os._exit(1)
+
+
+if __name__ == "__main__":  # scripts/up installs Node.js while the server starts, and passes the server's ID
+    threading.Thread(target=_exit_after, args=(int(sys.argv[1]),), daemon=True).start()
     node_environment(cache_folder(read_settings()))
