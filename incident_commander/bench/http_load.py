@@ -3,7 +3,7 @@
 import asyncio
 import math
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import takewhile
 from urllib.parse import urlsplit
@@ -36,8 +36,12 @@ class Load:
         return len(self.answers_ms) / self.seconds
 
 
-async def post_all(url: str, bodies: Iterator[bytes], *, connections: int, seconds: float = math.inf) -> Load:
+async def post_all(
+    urls: Sequence[str], bodies: Iterator[bytes], *, connections: int, seconds: float = math.inf
+) -> Load:
     """Post request bodies as fast as the server responds, until all are sent or the time limit is reached.
+
+    The connections are divided evenly among the URLs, as a load balancer would divide them.
 
     Raises:
         Refusal: the server rejected a request.
@@ -45,10 +49,10 @@ async def post_all(url: str, bodies: Iterator[bytes], *, connections: int, secon
     """
     begun = time.perf_counter()
     at_once = ((time.perf_counter(), body) for body in bodies)
-    return await _post(url, takewhile(lambda due: due[0] - begun <= seconds, at_once), connections)
+    return await _post(urls, takewhile(lambda due: due[0] - begun <= seconds, at_once), connections)
 
 
-async def post_at_rate(url: str, bodies: Iterator[bytes], *, connections: int, per_second: float) -> Load:
+async def post_at_rate(urls: Sequence[str], bodies: Iterator[bytes], *, connections: int, per_second: float) -> Load:
     """Post request bodies at a fixed rate.
 
     Time spent waiting for a free connection counts as latency, because a real sender would experience that delay too.
@@ -58,14 +62,14 @@ async def post_at_rate(url: str, bodies: Iterator[bytes], *, connections: int, p
         OSError: the server does not answer.
     """
     begun = time.perf_counter()
-    return await _post(url, ((begun + number / per_second, body) for number, body in enumerate(bodies)), connections)
+    return await _post(urls, ((begun + number / per_second, body) for number, body in enumerate(bodies)), connections)
 
 
-async def _post(url: str, due: Iterator[tuple[float, bytes]], connections: int) -> Load:
+async def _post(urls: Sequence[str], due: Iterator[tuple[float, bytes]], connections: int) -> Load:
     """Post each body at its due time (a `time.perf_counter` value), or as soon afterwards as a connection is free."""
     load, begun = Load(), time.perf_counter()
 
-    async def send() -> None:
+    async def send(url: str) -> None:
         async with _Connection(url) as connection:
             for at, body in due:
                 if (early := at - time.perf_counter()) > 0:
@@ -73,7 +77,7 @@ async def _post(url: str, due: Iterator[tuple[float, bytes]], connections: int) 
                 await connection.post(body, load)
                 load.answers_ms.append((time.perf_counter() - at) * 1000)
 
-    await asyncio.gather(*(send() for _ in range(connections)))
+    await asyncio.gather(*(send(urls[number % len(urls)]) for number in range(connections)))
     load.seconds = time.perf_counter() - begun
     return load
 

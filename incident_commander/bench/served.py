@@ -5,6 +5,7 @@ The server gets its own process group and data folder.
 
 import contextlib
 import os
+import secrets
 import sys
 import tempfile
 from collections.abc import Callable, Iterator, Mapping
@@ -18,6 +19,9 @@ from .process_group import ProcessGroup, free_port
 
 SERVED_SECONDS = 300.0
 """The time limit for starting the server. The first start installs and builds the frontend."""
+WITHOUT_PAGES = {"IC_CACHE_DIR": os.devnull}
+"""The setting with which a server builds neither its pages nor its manual, because it has nowhere to put them."""
+_PREFIX = "incident-commander-bench-"
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,19 +50,29 @@ def served(
         NotInstalled: PostgreSQL is needed but is not installed.
         EndedTooSoon, NeverHappened: the server did not start. The message contains the end of its log.
     """
-    with tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as name, contextlib.ExitStack() as stack:
+    with tempfile.TemporaryDirectory(prefix=_PREFIX) as name, contextlib.ExitStack() as stack:
         folder = Path(name)
         if prepare is not None:
             prepare(folder / "data")
-        port = free_port()
-        command: list[str | Path] = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(port)]
-        env = {**os.environ, **(settings or {}), "IC_DATA_DIR": str(folder / "data")}
+        env = {**os.environ, **(settings or {})}
         if postgresql:
             env["IC_DATABASE_URL"] = stack.enter_context(servers.postgresql()).url
-        with ProcessGroup(command, log=folder / "log", env=env) as group:
-            url = f"http://127.0.0.1:{port}"
-            group.wait_until(lambda: ops_is_served(url), SERVED_SECONDS, "a served /ops")
-            yield Product(url, group)
+        yield stack.enter_context(_up(folder, env, ops_is_served))
+
+
+@contextlib.contextmanager
+def served_workers(count: int, *, postgresql: bool) -> Iterator[list[Product]]:
+    """Start servers without pages that share a temporary database. The first one is the leader.
+
+    More than one server needs PostgreSQL. This raises the same errors as `served`.
+    """
+    with contextlib.ExitStack() as stack:
+        env = {**os.environ, **WITHOUT_PAGES}
+        if postgresql:
+            env["IC_DATABASE_URL"] = stack.enter_context(servers.postgresql()).url
+            env["IC_SECRET_KEY"] = secrets.token_hex(32)
+        folders = [stack.enter_context(tempfile.TemporaryDirectory(prefix=_PREFIX)) for _ in range(count)]
+        yield [stack.enter_context(_up(Path(folder), env, _is_ready)) for folder in folders]
 
 
 def ops_is_served(url: str) -> bool:
@@ -66,3 +80,17 @@ def ops_is_served(url: str) -> bool:
     return all(
         httpx.get(f"{url}{path}", timeout=2, follow_redirects=True).status_code == 200 for path in ("/health", "/ops")
     )
+
+
+def _is_ready(url: str) -> bool:
+    return httpx.get(f"{url}/health/ready", timeout=2).is_success
+
+
+@contextlib.contextmanager
+def _up(folder: Path, env: Mapping[str, str], is_ready: Callable[[str], bool]) -> Iterator[Product]:
+    port = free_port()
+    command: list[str | Path] = [Path(sys.executable).with_name("incident-commander"), "up", "--port", str(port)]
+    with ProcessGroup(command, log=folder / "log", env={**env, "IC_DATA_DIR": str(folder / "data")}) as group:
+        url = f"http://127.0.0.1:{port}"
+        group.wait_until(lambda: is_ready(url), SERVED_SECONDS, "a server that answers")
+        yield Product(url, group)

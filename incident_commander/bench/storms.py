@@ -33,14 +33,16 @@ _LOADS = {1: _CONNECTIONS, BATCH: 8}
 """The number of connections for each number of alerts per request."""
 
 
-async def rate_of_services(url: str, services: int, size: int = 1) -> float:
-    """Measure how many alerts per second a server accepts from new services, with `size` alerts in each request."""
+async def rate_of_services(urls: Sequence[str], services: int, size: int = 1) -> float:
+    """Measure how many alerts per second some workers accept from new services, with `size` in each request."""
     names = [_new_service() for _ in range(services)]
-    load = await post_all(url + PATH, bodies(size, names), connections=_LOADS[size], seconds=_SECONDS)
+    load = await post_all(_endpoints(urls), bodies(size, names), connections=_LOADS[size], seconds=_SECONDS)
     return size * load.per_second
 
 
-async def services_figures(url: str, services: int, theirs: float | None, size: int = 1) -> tuple[Figure, ...]:
+async def services_figures(
+    urls: Sequence[str], services: int, theirs: float | None, size: int = 1
+) -> tuple[Figure, ...]:
     """Measure a running server while it opens and investigates an incident for each of many services.
 
     Args:
@@ -49,23 +51,26 @@ async def services_figures(url: str, services: int, theirs: float | None, size: 
     Raises:
         Refusal: the server rejected an alert.
     """
-    before = (await _incidents(url)).total
-    ours = await rate_of_services(url, services, size)
-    detail = f"{_LOADS[size]} connections, {(await _incidents(url)).total - before} new incidents"
+    before = (await _incidents(urls[0])).total
+    ours = await rate_of_services(urls, services, size)
+    detail = f"{_LOADS[size]} connections, {(await _incidents(urls[0])).total - before} new incidents"
     return _compared(f"{_per_request(size)}, {services} services", ours, theirs, detail)
 
 
 async def peer_rates(peer: str) -> dict[int, float]:
     """Measure how many alerts per second Alertmanager accepts, for each batch size."""
-    return {size: await rate_of_services(peer, 1, size) for size in _LOADS}
+    return {size: await rate_of_services([peer], 1, size) for size in _LOADS}
 
 
-async def storm_figures(url: str, theirs: Mapping[int, float], group: ProcessGroup | None = None) -> tuple[Figure, ...]:
+async def storm_figures(
+    urls: Sequence[str], theirs: Mapping[int, float], groups: Sequence[ProcessGroup] = ()
+) -> tuple[Figure, ...]:
     """Measure how a running server handles an alert storm.
 
     Args:
+        urls: The workers of one installation. The load is divided among them.
         theirs: The `peer_rates` to compare with; empty if there are none.
-        group: The server's processes, whose memory is measured.
+        groups: The workers' processes, whose memory is measured.
 
     Raises:
         Refusal: the server rejected an alert.
@@ -73,19 +78,19 @@ async def storm_figures(url: str, theirs: Mapping[int, float], group: ProcessGro
     """
     figures: list[Figure] = []
     for size, connections in _LOADS.items():
-        await _at_rest(url)
-        ours = await rate_of_services(url, 1, size)
+        await _at_rest(urls[0])
+        ours = await rate_of_services(urls, 1, size)
         figures += _compared(_per_request(size), ours, theirs.get(size), f"{connections} connections, one incident")
-    await _at_rest(url)
+    await _at_rest(urls[0])
     paced = islice(bodies(1), int(SINGLES_PER_SECOND * _SECONDS))
-    load = await post_at_rate(url + PATH, paced, connections=_CONNECTIONS, per_second=SINGLES_PER_SECOND)
+    load = await post_at_rate(_endpoints(urls), paced, connections=_CONNECTIONS, per_second=SINGLES_PER_SECOND)
     name = f"an alert durable and answered at {SINGLES_PER_SECOND}/s"
     figures += [
         figure(name, "p50", load.answers_ms, "ms"),
         figure(name, "p95", load.answers_ms, "ms", ANSWER_LIMIT_MS, f"{load.per_second:.0f}/s reached"),
     ]
-    await _at_rest(url)
-    return (*figures, *await _storm(url, group))
+    await _at_rest(urls[0])
+    return (*figures, *await _storm(urls, groups))
 
 
 def _compared(what: str, ours: float, theirs: float | None, detail: str) -> tuple[Figure, ...]:
@@ -99,23 +104,27 @@ def _compared(what: str, ours: float, theirs: float | None, detail: str) -> tupl
     )
 
 
-async def _storm(url: str, group: ProcessGroup | None) -> tuple[Figure, ...]:
+async def _storm(urls: Sequence[str], groups: Sequence[ProcessGroup]) -> tuple[Figure, ...]:
     service = _new_service()
     storm = list(islice(bodies(BATCH, [service]), STORM // BATCH))
-    memory = group.proportional_memory_mib() if group else 0.0
+    memory = sum(each.proportional_memory_mib() for each in groups)
     begun = time.perf_counter()
-    load = await post_all(url + PATH, iter(storm), connections=8)
+    load = await post_all(_endpoints(urls), iter(storm), connections=8)
     seconds = time.perf_counter() - begun
-    opened = sum(service in incident.services for incident in (await _incidents(url)).incidents)
+    opened = sum(service in incident.services for incident in (await _incidents(urls[0])).incidents)
     figures = [
         figure(f"storm of {STORM:,} alerts durable in incidents", "value", [seconds], "s", STORM_SECONDS),
         figure("storm: a request answered", "p95", load.answers_ms, "ms", detail=f"of {BATCH}, 8 at once"),
         figure("storm: incidents opened", "value", [opened], "", 1),
     ]
-    if group:
-        grown = group.proportional_memory_mib() - memory
+    if groups:
+        grown = sum(each.proportional_memory_mib() for each in groups) - memory
         figures.append(figure("storm: memory grown by", "value", [grown], "MiB", 100, "proportional, all processes"))
     return tuple(figures)
+
+
+def _endpoints(urls: Sequence[str]) -> list[str]:
+    return [url + PATH for url in urls]
 
 
 def _per_request(size: int) -> str:

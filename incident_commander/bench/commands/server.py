@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Annotated
 
@@ -22,6 +23,7 @@ PostgreSql = Annotated[
 def ingest(
     server: Server = None,
     postgresql: PostgreSql = False,
+    workers: Annotated[int, typer.Option(min=1, max=8, help="How many workers share the load and PostgreSQL.")] = 1,
     as_json: Json = False,
 ) -> None:
     """Measure how fast the server accepts alerts from 1, 20 and 200 services, and during an alert storm.
@@ -35,25 +37,28 @@ def ingest(
 
     if server is not None and postgresql:
         raise typer.BadParameter("a running server has its own database; leave out --server", param_hint="--postgresql")
+    if workers > 1 and not postgresql:
+        raise typer.BadParameter("several workers need PostgreSQL; add --postgresql", param_hint="--workers")
 
     def of_services(services: int, size: int) -> tuple[Figure, ...]:
         with alertmanager() as peer:
-            rate = asyncio.run(rate_of_services(peer, services, size)) if peer else None
-        with _running(server, postgresql=postgresql) as (url, _):
-            return asyncio.run(services_figures(url, services, rate, size))
+            rate = asyncio.run(rate_of_services([peer], services, size)) if peer else None
+        with _running(server, workers, postgresql=postgresql) as (urls, _):
+            return asyncio.run(services_figures(urls, services, rate, size))
 
     # It is stopped first: half a minute after its alerts it uses a whole core to group them.
     with alertmanager() as peer:
         theirs = asyncio.run(peer_rates(peer)) if peer else {}
 
-    async def measure(url: str, group: ProcessGroup | None) -> tuple[Figure, ...]:
-        storm = await storm_figures(url, theirs, group)
+    async def measure(urls: list[str], groups: list[ProcessGroup]) -> tuple[Figure, ...]:
+        storm = await storm_figures(urls, theirs, groups)
         # Last: the incidents that it opens are investigated again and again while their alerts fire.
-        return (*await ingest_figures(url, singles=200, incidents=20), *storm)
+        # With several workers, these alerts go to a follower.
+        return (*await ingest_figures(urls[-1], singles=200, incidents=20), *storm)
 
     try:
-        with _running(server, postgresql=postgresql) as (url, group):
-            figures = asyncio.run(measure(url, group))
+        with _running(server, workers, postgresql=postgresql) as (urls, groups):
+            figures = asyncio.run(measure(urls, groups))
     except NotInstalled as error:
         raise typer.BadParameter(f"PostgreSQL was not found; {error}", param_hint="--postgresql") from error
     print_figures([*(each for load in HEADLINE_LOADS for each in of_services(*load)), *figures], as_json)
@@ -112,7 +117,7 @@ def doors(server: Server = None, as_json: Json = False) -> None:
     """Measure how fast each alert endpoint stores and answers an alert. The test alerts are stored on the server."""
     from ..endpoints import endpoint_figures
 
-    with _running(server) as (url, _):
+    with _running(server) as ((url,), _):
         figures = asyncio.run(endpoint_figures(url, alerts=100))
     print_figures(figures, as_json)
 
@@ -171,12 +176,15 @@ def speed(runs: Runs = 5, as_json: Json = False) -> None:
     print_figures(figures, as_json)
 
 
-def _running(server: str | None, *, postgresql: bool = False) -> Iterator[tuple[str, ProcessGroup | None]]:
-    """Yield the URL and processes of the server to measure. If no server is given, start a temporary one."""
+@contextmanager
+def _running(
+    server: str | None, workers: int = 1, *, postgresql: bool = False
+) -> Iterator[tuple[list[str], list[ProcessGroup]]]:
+    """Yield the URLs and processes of the workers to measure. If no server is given, start temporary ones."""
     if server is not None:
-        yield server.rstrip("/"), None
+        yield [server.rstrip("/")], []
         return
-    from ..served import served
+    from ..served import served_workers
 
-    with served(postgresql=postgresql) as product:
-        yield product.url, product.group
+    with served_workers(workers, postgresql=postgresql) as products:
+        yield [each.url for each in products], [each.group for each in products]

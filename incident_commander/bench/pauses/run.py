@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import json
-import os
 import tempfile
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from functools import partial
@@ -21,6 +20,7 @@ from ..chaos.servers import receiver
 from ..figures import Figure
 from ..http_load import Refusal
 from ..process_group import wait_until
+from ..served import WITHOUT_PAGES
 from .large_team import LargeTeam
 from .probe import GIVE_UP_SECONDS, longest_pause
 
@@ -67,10 +67,7 @@ class _Server:
         self._routes_file = site.folder / "routes.toml"
         self._routes_file.write_text(team.routes_file(self._receiver_port))
         team.store_risks(site.database_file.parent)
-        variables = {
-            "IC_DATABASE_URL": site.database_url,
-            "IC_CACHE_DIR": os.devnull,  # a simulated tab needs no JavaScript, so the pages are not built
-        }
+        variables = {"IC_DATABASE_URL": site.database_url, **WITHOUT_PAGES}  # a simulated tab needs no JavaScript
         if has_routes_file:
             variables |= {"IC_NOTIFY_FILE": str(self._routes_file), "IC_LOG_LEVEL": "info"}  # it logs each reload
         self._worker = site.start(pages=True, variables=variables)
