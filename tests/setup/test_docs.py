@@ -78,8 +78,8 @@ def test_the_schedules_shown_are_valid(tmp_path: Path) -> None:
     examples = shown("how-to/schedules.md", "toml")
     assert examples
     for example in examples:
-        is_further_layer = example.startswith("[[schedules.")
-        (tmp_path / "notify.toml").write_text(examples[0] + example if is_further_layer else example)
+        is_addition = example.startswith(("[[schedules.", "[schedules."))
+        (tmp_path / "notify.toml").write_text(examples[0] + example if is_addition else example)
         assert "shop" in load_routing(tmp_path / "notify.toml").schedules
 
 

@@ -68,9 +68,16 @@ def _losses(before: Outlook, old: Route, after: Outlook, new: Route) -> Iterator
     for start, end, _ in segments(periods, after.start, after.end):
         was, will_be = _steps(before, old, was_away, start), _steps(after, new, away, start)
         text: tuple[str, ...] = ()
-        if len(will_be.backups) < len(was.backups):
+        if _is_worse(will_be, was):
             text = _unavailable(will_be, "would be", was) or _dropped(was, will_be)
         yield _Finding(start, end, text)
+
+
+def _is_worse(will_be: _Steps, was: _Steps) -> bool:
+    """Return whether there are fewer backups. One who seems to be away may still answer, so their loss counts too."""
+    if len(will_be.backups) == len(was.backups):
+        return will_be.away != was.away
+    return len(will_be.backups) < len(was.backups)
 
 
 def _missing(outlook: Outlook, route: Route) -> Iterator[_Finding]:
@@ -93,14 +100,17 @@ def _dropped(was: _Steps, will_be: _Steps) -> tuple[str, ...]:
     if will_be.first and not will_be.backups and set(will_be.first) != set(was.first):
         return f"{people_text(will_be.first)} would have no backup", "."
     people = _distinct(person for step in was.backups if step not in will_be.backups for person in step)
-    return f"{people_text(people or was.backups[-1])} would no longer be the backup for {people_text(was.first)}", "."
+    return (
+        f"{people_text(people or was.away or was.backups[-1])} would no longer be the backup for {people_text(was.first)}",
+        ".",
+    )
 
 
 def _sentences(findings: Iterable[_Finding], outlook: Outlook, route: Route) -> list[str]:
     """Return each distinct sentence once, with the first period to which it applies."""
     schedule = next((name for name in _names(route) if name in outlook.on_call.schedules), None)
     zone = outlook.on_call.zone(schedule) if schedule else ZoneInfo("UTC")
-    scope = f"In the escalation of {people_text(route.notify)}, " if route.notify else ""
+    scope = f"For {people_text(route.notify)}, " if route.notify else ""
     sentences: dict[tuple[str, ...], str] = {}
     for text, group in groupby(findings, key=lambda each: each.text):
         if text and text not in sentences:

@@ -14,7 +14,7 @@ from incident_commander.paging.matching import RouteCriteria
 from incident_commander.paging.on_call.changes import Unconfirmed
 from incident_commander.paging.on_call.roster import OnCall
 from incident_commander.paging.routes.documents import routes_of
-from incident_commander.paging.routes.preview import escalations
+from incident_commander.paging.routes.preview import escalation_for, escalations
 from incident_commander.paging.routes.reloading import RETURNED, Reloader
 from incident_commander.paging.routes.routing_file import RoutingError
 from incident_commander.ui.on_call.route_rows import route_row
@@ -98,6 +98,14 @@ async def test_two_rotations_are_converted_without_changing_a_shift(old_page):
     await old_page.save(draft.routes)
     await old_page.override("dev", "cleo")
     assert (old_page.on_call("primary"), old_page.on_call("secondary")) == ("dev", "ana")
+
+
+async def test_a_rotation_without_a_backup_gets_one(tmp_path):
+    document = routes() | {"routes": [{"notify": "primary"}]}
+    del document["schedules"]["secondary"]
+    async with page_with(tmp_path, document) as page:
+        await page.edit("backup", "primary")
+        assert [step.paged for step in escalations(page.routing, utc_now())[0].steps] == [("cleo",), ("dev",)]
 
 
 async def test_people_join_and_leave_without_changing_the_current_turn_and_those_affected_are_told(page):
@@ -193,6 +201,9 @@ async def test_in_a_new_rotation_warnings_wait_for_working_hours_also_those_of_a
             assert (paged("medium", night), paged("medium", night, "db")) == ((), ())
             assert (paged("high", night), paged("low", night)) == (("primary",), ("primary",))
         assert (paged("medium", "04T09:00"), paged("medium", "08T16:59", "db")) == (("primary",), ("ben",))
+        night = datetime(2027, 1, 5, 2, tzinfo=UTC)
+        found = [escalation_for(page.routing, {"severity": each}, night)[0] for each in ("warning", "wakeup")]
+        assert [each.waits for each in found] == [True, False]
         assert "wait until these hours end" in route_row(escalations(page.routing, utc_now())[0]).ending
 
 

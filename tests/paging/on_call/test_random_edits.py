@@ -76,7 +76,7 @@ def times_with_a_backup(page, times):
     return found
 
 
-@pytest.mark.parametrize("seed", [1, 2, *(pytest.param(each, marks=pytest.mark.full) for each in range(3, 9))])
+@pytest.mark.parametrize("seed", [1, 8, *(pytest.param(each, marks=pytest.mark.full) for each in range(2, 8))])
 async def test_nothing_changes_the_current_shift_or_removes_a_backup_without_a_confirmation(tmp_path, seed):
     random, outcomes = Random(seed), Counter()
     times = [utc_now() + timedelta(hours=hours) for hours in range(1, 8 * 7 * 24, 23)]

@@ -16,7 +16,7 @@ def backup_form(draft: Draft, name: str) -> Form:
     def apply(_: Answers) -> None:
         offers = backup_offers(routes_of(with_urls(draft.routes, lambda *_: _ANY_URL)))
         if name not in offers:
-            raise RoutingError(f"{name} has a backup already, or no route pages it first; reload the page")
+            raise RoutingError(f"{name} has a backup already, or is not the first step of a route; reload the page")
         backup = offers[name] or draft.new_name(f"{name} backup")
         draft.section("schedules")[backup] = {"backup_of": name}
         for route in draft.routes["routes"]:
@@ -39,5 +39,6 @@ def backup_offers(file: RoutingFile) -> dict[str, str]:
         if len(people.get(name, ())) > 1 and name not in backed and not offers.get(name):
             second = (each for each in later if people.get(each) and each not in needed)
             twins = (each for each in second if people[each] == people[name] or (name, each) == _FIRST_PAIR)
-            offers[name] = next(twins, "")
+            if (twin := next(twins, "")) or not later:
+                offers[name] = twin
     return offers

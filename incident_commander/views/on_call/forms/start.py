@@ -13,7 +13,7 @@ from .fields import URL_EXAMPLE, Answers, Draft, Form, FormField, heading, selec
 _ROWS = (1, 2, 3)
 _HANDOVER_HOUR = 9
 _ROTATIONS = (("weekly", "Mondays, 09:00"), ("daily", "Daily, 09:00"))
-_WARNINGS = (("wait", "Wait for Mon-Fri 09:00-17:00"), ("page", "Page at any time"))
+_WARNINGS = (("wait", "Wait for working hours (Mon-Fri, 09:00-17:00)"), ("page", "Page at any time"))
 _OUTSIDE_WORKING_HOURS = ("Mon-Thu 17:00-09:00", "Fri 17:00-Mon 09:00")
 START_FIELDS = [
     heading("Who is on call?"),
@@ -28,17 +28,17 @@ START_FIELDS = [
     heading("When are they paged?"),
     select("rotation", "Handover", "weekly", _ROTATIONS),
     FormField(name="zone", label="Time zone", kind="zone", required=True),
-    select("warnings", "Warnings (medium severity)", "wait", _WARNINGS),
+    select("warnings", "Warnings (medium severity)", "wait", _WARNINGS, wide=True),
     heading("Who is the backup?"),
     FormField(name="name-backup", label="Backup (default: next person in the rotation)", example="Name"),
     FormField(name="url-backup", label="Backup's URL (if not listed above)", example=URL_EXAMPLE),
     heading("Who may sign in and approve fixes?"),
     FormField(name="invite", label="Invite each person to an account, so that they can sign in", kind="checkbox"),
     *(
-        FormField(name=f"approves-{row}", label=f"Person {row} may approve", kind="checkbox", value="on")
+        FormField(name=f"approves-{row}", label=f"If invited, person {row} may approve", kind="checkbox", value="on")
         for row in _ROWS
     ),
-    FormField(name="approves-backup", label="The backup may approve", kind="checkbox", value="on"),
+    FormField(name="approves-backup", label="If invited, the backup may approve", kind="checkbox", value="on"),
 ]
 
 
