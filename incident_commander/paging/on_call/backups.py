@@ -100,10 +100,8 @@ def _dropped(was: _Steps, will_be: _Steps) -> tuple[str, ...]:
     if will_be.first and not will_be.backups and set(will_be.first) != set(was.first):
         return f"{people_text(will_be.first)} would have no backup", "."
     people = _distinct(person for step in was.backups if step not in will_be.backups for person in step)
-    return (
-        f"{people_text(people or was.away or was.backups[-1])} would no longer be the backup for {people_text(was.first)}",
-        ".",
-    )
+    lost = people or was.away or was.backups[-1]
+    return f"{people_text(lost)} would no longer be the backup for {people_text(was.first)}", "."
 
 
 def _sentences(findings: Iterable[_Finding], outlook: Outlook, route: Route) -> list[str]:
