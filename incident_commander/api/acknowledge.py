@@ -8,21 +8,25 @@ from fastapi import APIRouter, Query, Request
 from fastapi.responses import HTMLResponse
 
 from ..access import Operator
+from ..access.accounts import Accounts
 from ..access.origins import Origins
 from ..access.rights import Rights
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
+from ..paging.decisions.due_pages import PagingPlan
 from ..paging.decisions.histories import standing
-from ..paging.decisions.teams import WHOLE_INCIDENT, Responder, share_in
+from ..paging.decisions.teams import WHOLE_INCIDENT, Responder, Share, foreign_alerts, share_in
 from ..paging.decisions.upcoming import upcoming_page
 from ..paging.incident_text import page_of
 from ..paging.links import PATH, BadLink
 from ..paging.service import Notifications
+from ..response.approvers import may_approve
 from ..response.assignment import take
 from ..response.manual import NotPossible
 from ..response.pending_approval import PendingApproval
 from ..response.people.permission import Permission
 from ..store import UnknownIncident
+from ..views.card.approval import approval_refusal
 from ..views.card.choices import Choice, offer_for
 from ..views.card.content import summary_of
 from ..views.card.html import approval_page, card_page, card_policy, refusal_page
@@ -47,36 +51,33 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         # The gate does not check the host name of a link, so the rights of anonymous visitors need that check here.
         return who if who.proof or origins.admits_read(request) else replace(who, name="", rights=Rights())
 
-    async def to_approve(incident: Incident, reader: Operator) -> PendingApproval | None:
-        """Return the open approval request if the reader may answer it. The approval's own route checks again."""
-        if incident.status != "awaiting_approval" or not _may_read(reader, incident):
-            return None
-        asked = await services.operations.approvals.of_incident(incident)
-        if asked is None or (asked.approvers and reader.name not in asked.approvers):
-            return None
-        return asked if reader.rights.has("approve", [asked.target]) else None
-
     async def card(request: Request, incident_id: IncidentId, person: str, *, confirmed: bool, review: bool) -> str:
         incident, paging, newest = await standing(database, routing, incident_id)
         reader, url = await reader_of(request), page_of(notifications.page, incident_id)
-        share = share_in(paging, Responder.person(routing, person))
+        responder = Responder.recognised(routing, person)
+        share = share_in(paging, responder)
         if share.holder and routing.person(share.holder) == routing.person(person):
             share = replace(share, holder=person)  # they acknowledged under the name of their account
         upcoming = None if share.holder else await upcoming_page(database, routing, incident_id, person)
         summary = await summary_of(database, incident, upcoming, may_read=_may_read(reader, incident))
         onward: tuple[Choice, ...] = (Choice("Open incident", url),)
-        if asked := await to_approve(incident, reader):
+        asked, refusal = await _to_approve(services, permission.identity.accounts, incident, reader, person)
+        summary = replace(summary, approval_refusal=refusal)
+        if asked:
             if review:
                 return approval_page(summary, approval_row(asked), reader.name, url)
             onward = (Choice("Review fix", "?review=true"), *onward)
-        elif summary.needs_approval and not reader.name:
+        elif summary.needs_approval and not reader.name and not refusal:
             onward = (Choice("Sign in to approve", f"{url}?approve"), *onward)
-        return card_page(summary, offer_for(incident, share, person, newest, onward, confirmed=confirmed))
+        for_all = not foreign_alerts(paging, responder)
+        return card_page(
+            summary, offer_for(incident, share, person, newest, onward, confirmed=confirmed, for_all=for_all)
+        )
 
     async def acknowledge(incident_id: IncidentId, person: str, seen: int | None, all_teams: bool) -> None:
         _, paging, newest = await standing(database, routing, incident_id)
         reason, seen = "acknowledged with the link in a message", newest if seen is None else min(seen, newest)
-        share = WHOLE_INCIDENT if all_teams else share_in(paging, Responder.person(routing, person))
+        share = _share(paging, Responder.recognised(routing, person), all_teams=all_teams)
         with suppress(NotPossible):  # it has ended, which the card says
             await take(database, incident_id, person, person, reason, seen=seen, share=share)
 
@@ -89,7 +90,8 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         seen: int | None = None,
         all_teams: bool = False,
     ) -> HTMLResponse:
-        people, confirms = routing.file.people if routing.file else (), request.method == "POST"
+        people = (*(routing.file.people if routing.file else ()), *routing.directory.unlisted)
+        confirms = request.method == "POST"
         try:
             person = notifications.links.person(incident_id, token, people, database.now())
             if confirms:
@@ -121,6 +123,30 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         return await answer(request, IncidentId(incident_id), token, seen=seen, all_teams=all_teams)
 
     return router
+
+
+def _share(paging: PagingPlan, responder: Responder, *, all_teams: bool) -> Share:
+    """Return what a button acknowledges. An earlier card may offer all teams to somebody who is no longer entitled."""
+    return WHOLE_INCIDENT if all_teams and not foreign_alerts(paging, responder) else share_in(paging, responder)
+
+
+async def _to_approve(
+    services: ApiServices, accounts: Accounts, incident: Incident, reader: Operator, person: str
+) -> tuple[PendingApproval | None, str]:
+    """Return the open approval request if the reader may answer it, or else what to tell them about it.
+
+    The approval's own route checks again.
+    """
+    is_waiting = incident.status == "awaiting_approval"
+    asked = await services.operations.approvals.of_incident(incident) if is_waiting else None
+    if asked is None:
+        return None, ""
+    may_read = _may_read(reader, incident)
+    if may_read and may_approve(reader, asked.target, asked.approvers):
+        return asked, ""
+    people = services.routing.file.people if services.routing.file else {}
+    account = people[person].account if person in people else ""
+    return None, await approval_refusal(accounts, asked, reader, account, may_read=may_read)
 
 
 def _may_read(reader: Operator, incident: Incident) -> bool:

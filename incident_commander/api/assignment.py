@@ -9,15 +9,16 @@ from ..access import Operator, reason_of
 from ..access.form_fields import filled
 from ..domain.base import IncidentId
 from ..paging.decisions.teams import Responder, Share, share_of
-from ..response.assignment import hand_over, release, take
+from ..response.assignment import assign, hand_over, release
 from ..response.people.assignees import UnknownPerson
 from .body import body_of, read_as
 from .incidents import IncidentKey
-from .operators import GUARDED, NO_INCIDENT, Acting, incident_refusals
+from .operators import GUARDED, NO_INCIDENT, Acting, entitlement_of, incident_refusals
 from .problems import Refused
 from .services import ApiServices
 
 LONGEST_NAME = 64
+_CHOOSE_ANOTHER = "choose a person from the routes file who has a channel"
 
 
 def _name(written: str) -> str:
@@ -45,7 +46,8 @@ class _ShareAsked(ReleaseAsked):
     all_teams: bool | None = Field(
         default=None,
         description="Set to `true` for the escalations of all teams, or to `false` for only those that "
-        "paged you. By default, an acknowledgement with a token applies to all services that its role covers.",
+        "paged you. By default, an acknowledgement with a token applies to all services that its role covers. "
+        "`true` is refused if the role does not cover the other teams.",
     )
 
 
@@ -95,7 +97,10 @@ def taking_router(services: ApiServices) -> APIRouter:
     ) -> Share:
         within = {True: None, False: (), None: operator.rights.within("respond")}[all_teams]
         channels = routing.channels_of(name) if all_teams is False or (is_person and not all_teams) else ()
-        return await share_of(database, routing, incident_id, Responder(name, channels, within))
+        found = await share_of(database, routing, incident_id, Responder(name, channels, within))
+        if all_teams or name != operator.name:
+            await entitlement_of(services, operator).to_take(incident_id, found)
+        return found
 
     @router.post(
         "/api/incidents/{incident_id}/take",
@@ -107,7 +112,10 @@ def taking_router(services: ApiServices) -> APIRouter:
         asked, key = await read_as(TakeAsked, request), IncidentId(incident_id)
         by = await person("by", asked.by or operator.name, key, operator)
         own = await share(key, by, operator, asked.all_teams, is_person=operator.has_account)
-        await take(database, key, by, operator.name, asked.reason, share=own)
+        try:
+            await assign(database, routing, key, by, operator.name, asked.reason, share=own)
+        except UnknownPerson as error:
+            raise Refused(422, "by", by, str(error), _CHOOSE_ANOTHER) from error
         return Taken(incident_id=incident_id, taken_by=by, still_paging=list(own.others))
 
     @router.post(
@@ -123,7 +131,7 @@ def taking_router(services: ApiServices) -> APIRouter:
         try:
             await hand_over(database, routing, key, to, operator.name, asked.reason, share=own)
         except UnknownPerson as error:
-            raise Refused(422, "to", to, str(error), "choose a person from the routes file") from error
+            raise Refused(422, "to", to, str(error), _CHOOSE_ANOTHER) from error
         return Taken(incident_id=incident_id, taken_by="")
 
     @router.post(

@@ -12,7 +12,7 @@ from ..response.manual import ManualControl
 from .body import body_of, read_as
 from .controls import Reason
 from .incidents import IncidentKey
-from .operators import Acting, incident_refusals
+from .operators import Acting, entitlement_of, incident_refusals
 from .services import ApiServices
 
 
@@ -71,6 +71,7 @@ def manual_router(services: ApiServices, manual: ManualControl) -> APIRouter:
     )
     async def close(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
         why = await read_as(CloseAsked, request)
+        await entitlement_of(services, operator).to_close(IncidentId(incident_id))
         silence = timedelta(minutes=why.silence_minutes) if why.silence_minutes else None
         return await manual.close(
             IncidentId(incident_id),

@@ -7,7 +7,10 @@ from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 
 from ..access import Operator
 from ..access.identity import NAME_HEADER
+from ..paging.decisions.entitlement import Entitlement
+from ..paging.decisions.teams import Responder
 from .problems import Problem
+from .services import ApiServices
 
 NO_INCIDENT: dict[int | str, dict[str, object]] = {404: {"model": Problem, "description": "There is no such incident."}}
 GUARDED: dict[int | str, dict[str, object]] = {
@@ -48,3 +51,9 @@ Acting = Annotated[Operator, Depends(admitted)]
 def incident_refusals(conflict: str) -> dict[int | str, dict[str, object]]:
     """Return the error responses of a route that changes an incident. `conflict` describes the status 409."""
     return {**GUARDED, **NO_INCIDENT, 409: {"model": Problem, "description": conflict}}
+
+
+def entitlement_of(services: ApiServices, operator: Operator) -> Entitlement:
+    """Return the checks that keep an operator from ending the escalation of another team."""
+    responder = Responder.person(services.routing, operator.name, operator.rights.within("respond"))
+    return Entitlement(services.database, services.routing, responder)

@@ -27,7 +27,7 @@ from ..store import Database
 from ..store.manual_changes import NotPossible
 from .body import M, body_of, read_as
 from .incidents import IncidentKey
-from .operators import Acting, incident_refusals
+from .operators import Acting, entitlement_of, incident_refusals
 from .problems import Refused
 from .services import ApiServices
 
@@ -56,7 +56,9 @@ def people_router(services: ApiServices) -> APIRouter:
     def add(path: str, model: type[M], change: Callable[[Database, IncidentId, str, M], Awaitable[None]]) -> None:
         @router.post(f"{_INCIDENT}/{path}", summary=change.__doc__, openapi_extra=body_of(model))
         async def changed(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
-            await change(database, IncidentId(incident_id), operator.name, await read_as(model, request))
+            asked = await read_as(model, request)
+            await edits.check(entitlement_of(services, operator), IncidentId(incident_id), asked)
+            await change(database, IncidentId(incident_id), operator.name, asked)
             async with database.read() as unit:
                 return await unit.incidents.get(IncidentId(incident_id))
 

@@ -11,7 +11,7 @@ from ..ingest import merge, move, split
 from .body import body_of, read_as
 from .controls import Reason
 from .incidents import ID_PATTERN, IncidentKey
-from .operators import Acting, incident_refusals
+from .operators import Acting, entitlement_of, incident_refusals
 from .services import ApiServices
 
 MOST_ALERTS = 200
@@ -62,6 +62,7 @@ def regrouping_router(services: ApiServices) -> APIRouter:
         asked = await read_as(MergeAsked, request)
         context, other = await services.intake.live_context(), IncidentId(asked.incident_id)
         into = IncidentId(incident_id)
+        await entitlement_of(services, operator).to_merge(other)
         return await merge(services.database, context, into, other, operator.name, asked.reason, learn=True)
 
     @router.post(
@@ -87,6 +88,7 @@ def regrouping_router(services: ApiServices) -> APIRouter:
         asked = await read_as(MoveAsked, request)
         context, alert = await services.intake.live_context(), Fingerprint(fingerprint)
         source, to = IncidentId(incident_id), IncidentId(asked.to)
+        await entitlement_of(services, operator).to_move(source, alert)
         return await move(services.database, context, source, alert, to, operator.name, asked.reason)
 
     return router

@@ -12,6 +12,7 @@ from ..access import BadReason, reason_of
 from ..access.slack_signature import SIGNATURE_HEADER, TIMESTAMP_HEADER, NotFromSlack
 from ..actions.catalogue import OutOfBounds
 from ..paging.channels import SlackRefused
+from ..paging.decisions.entitlement import Entitlement, OtherTeam
 from ..paging.decisions.teams import Responder
 from ..response.approvals import NotAwaiting, NotPermitted
 from ..response.assignment import acknowledge
@@ -171,20 +172,23 @@ async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressRe
         return PressResult(
             answered=False, outcome=f"Not answered: {refusal}. Write it into the field, then press again."
         )
-    except (NotAwaiting, NotPermitted, NotPossible, OutOfBounds) as refusal:
+    except (NotAwaiting, NotPermitted, NotPossible, OtherTeam, OutOfBounds) as refusal:
         return PressResult(answered=False, outcome=f"Not answered: {refusal}.")
 
 
 async def _apply(services: ApiServices, press: Press) -> str:
     reason = reason_of(press.reason, required=press.pressed in ("deny", "close"))
     routing = services.routing
-    channels = routing.channels_of(press.user_id, press.by.removesuffix(f" (Slack {press.user_id})"))
+    responder = Responder.recognised(
+        routing, press.by, press.user_id, press.by.removesuffix(f" (Slack {press.user_id})")
+    )
     if press.pressed == "take":
-        share = await acknowledge(services.database, routing, press.incident_id, Responder(press.by, channels), reason)
+        share = await acknowledge(services.database, routing, press.incident_id, responder, reason)
         async with services.database.read() as unit:
             title = (await unit.incidents.get(press.incident_id)).title
         return f"Acknowledged by {press.by}{' for their own team' if share.others else ''}: {title}"
     if press.pressed == "close":
+        await Entitlement(services.database, routing, responder).to_close(press.incident_id)
         closed = await services.operations.manual.close(press.incident_id, press.by, reason)
         return f"Closed by {press.by}: {closed.title}"
     denied = press.pressed == "deny"
@@ -196,7 +200,7 @@ async def _apply(services: ApiServices, press: Press) -> str:
         reason,
         "class" if press.pressed == "approve_class" else "plan",
         shown=press.shown,
-        responder=Responder(press.by, channels),
+        responder=responder,
     )
     return f"{'Denied' if denied else 'Approved'} by {press.by}."
 

@@ -13,6 +13,7 @@ from ..domain.alert import Alert
 from ..domain.settings import Settings, read_settings
 from ..domain.texts import wording as text
 from ..ingest import parse_alertmanager
+from ..paging.decisions.due_pages import DuePage
 from ..paging.decisions.explaining import Period, explain
 from ..paging.decisions.history import Condition
 from ..paging.routes.routing import Routing
@@ -70,7 +71,7 @@ def explain_command(
         return
     for period in periods:
         typer.echo("\n".join(("", *_lines(period, routing, began_at))))
-    named = {name for period in periods for name in (*period.route.notify, *period.route.then)}
+    named = {name for period in periods for route in period.routes for name in (*route.notify, *route.then)}
     for name in sorted(named.intersection(routing.on_call.schedules) if routing.on_call else ()):
         for problem in routing.on_call.problems(name, began_at) if routing.on_call else ():
             typer.echo(f"\nWarning about the schedule {name}: {problem}")
@@ -110,7 +111,8 @@ def _read_as(condition: Condition, began_at: datetime) -> str:
     service = f"the service {condition.service}" if condition.service else "no service"
     places = f"the environments {', '.join(condition.places)}" if condition.places else "no environment"
     when = f"{began_at:%a %d %b %Y at %H:%M %Z}"
-    return f"The alert fires on {when}. It has severity {condition.severity}, {service} and {places}."
+    severity = f"{'the assumed ' if condition.assumes_severity else ''}severity {condition.severity}"
+    return f"The alert fires on {when}. It has {severity}, {service} and {places}."
 
 
 def _lines(period: Period, routing: Routing, began_at: datetime) -> Iterator[str]:
@@ -121,19 +123,34 @@ def _lines(period: Period, routing: Routing, began_at: datetime) -> Iterator[str
     if period.silence is not None:
         yield f"{start}{period.silence.by} has silenced it until {period.silence.ends_at:%d %b %H:%M} UTC."
         return
-    if routing.file is None:
-        yield "There is no routes file and no saved route, so only the saved channels or IC_NOTIFY_URLS apply."
-    else:
-        number = next(number for number, each in enumerate(routing.file.routes, 1) if each is period.route)
-        yield f"{start}Route {number} matches ({period.route.conditions or 'it has no conditions'})."
+    yield from _route_lines(period, routing, start)
     if period.waits_until is not None:
         yield f"  Nobody is on call, so this alert waits for the next shift ({clock(period.waits_until)})."
     for at, pages in groupby(period.pages, key=lambda each: each[0]):
         after = f"after {text.duration((at - period.began_at).total_seconds())}" if at > period.began_at else "at once"
-        yield from (f"  {clock(at)}  {after:<16}  {due.channel}" for _, due in pages)
+        yield from (f"  {clock(at)}  {after:<16}  {_paged(due)}" for _, due in pages)
     if not period.pages:
         yield "  Nobody is notified."
     if period.repeats_at is not None:
         rounds = routing.chain(period.route, period.repeats_at).rounds
         until = "until somebody acknowledges" if rounds is None else text.counted(rounds - 1, "time")
         yield f"  {clock(period.repeats_at)}  The chain starts again. It is repeated {until}."
+
+
+def _route_lines(period: Period, routing: Routing, start: str) -> Iterator[str]:
+    if routing.file is None:
+        yield "There is no routes file and no saved route, so only the saved channels or IC_NOTIFY_URLS apply."
+        return
+    numbers = {id(each): number for number, each in enumerate(routing.file.routes, 1)}
+    for route in period.routes:
+        matches = f"Route {numbers[id(route)]} matches ({route.conditions or 'it has no conditions'})."
+        why = "It also applies, because the first route depends on a synonym or on a changed service name."
+        yield f"{start}{matches}" if route is period.route else f"{matches} {why}"
+
+
+def _paged(due: DuePage) -> str:
+    return (
+        f"{due.channel} (the fallback, because the route reaches nobody)"
+        if due.change == "unreachable"
+        else due.channel
+    )

@@ -69,6 +69,7 @@ class Alert(Value):
             last received.
         earlier_fingerprints: The fingerprints that earlier versions computed for this alert. They are not stored.
         earlier_labels: The labels that earlier versions read, if they named another service. They are not stored.
+        assumes_severity: Set if the format has a field for the severity that is missing or unknown. It is not stored.
         expires_at: When the alert expires if nobody resolves it. Unlike the expiry at `ends_at`, this expiry is
             postponed until somebody has acknowledged the incident.
     """
@@ -92,6 +93,7 @@ class Alert(Value):
     expires_after_seconds: int | None = Field(default=None, exclude_if=lambda seconds: seconds is None)
     earlier_fingerprints: tuple[Fingerprint, ...] = Field(default=(), exclude=True)
     earlier_labels: dict[str, str] | None = Field(default=None, exclude=True)
+    assumes_severity: bool = Field(default=False, exclude=True)
     expires_at: UtcDatetime | None = Field(default=None, exclude_if=lambda time: time is None)
     recognition: Recognition | None = Field(default=None, exclude_if=lambda known: known is None)
 

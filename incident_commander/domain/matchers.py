@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from functools import lru_cache
 from typing import Annotated, NamedTuple
 
@@ -17,6 +18,16 @@ _QUOTED = r""""(?:[^"\\]|\\.)*+"|'[^']*+'"""
 _MATCHER = re.compile(
     rf"""\s*+({_QUOTED}|[^\s=!~,"'{{}}]++)\s*+(=~|!~|!=|=)\s*+({_QUOTED}|(?![=~])(?:[^,"'{{]|\{{[\d,]*\}})*+)\s*+(?:,|$)"""
 )
+_RE2_TOKEN = re.compile(
+    r"""\\Q(?P<quoted>.*?)(?:\\E|\Z)
+    | (?P<kept>\\[pPx]\{[^{}]*+\} | \\. | \{\d++(?:,\d*+)?\})
+    | \[(?P<members>\^?+\]?+(?:\[:\^?[a-z]++:\] | \\. | [^\]])*+)\]
+    | [{}]""",
+    re.VERBOSE | re.DOTALL,
+)
+"""Matches quoted text, an escape or a repetition, a character class, or a brace that stands for itself."""
+_CLASS_MEMBER = re.compile(r"(\[:\^?[a-z]+:\]|\\.)|\[", re.DOTALL)
+_ESCAPED_BRACKET = r"\["
 _TYPOGRAPHIC_QUOTES = str.maketrans("\u201c\u201d\u2018\u2019", "\"\"''")
 
 
@@ -50,20 +61,35 @@ def parse_matchers(written: Iterable[str]) -> tuple[LabelMatcher, ...]:
 def expression(pattern: str) -> Callable[[str], bool]:
     """Return a function that tests whether a whole text matches a regular expression, ignoring letter case.
 
-    The test takes linear time, because it uses Rust's engine, which has the same syntax as Alertmanager's RE2.
+    The test takes linear time, because it uses Rust's engine, whose syntax is almost that of Alertmanager's RE2.
 
     Raises:
         ValueError: The expression is invalid.
     """
+    with suppress(SchemaError):
+        return _compiled(pattern)
     try:
-        # It must also be valid alone, or an unbalanced expression such as `a)|(b` could escape the anchors.
-        for text in (pattern, f"(?is)^(?:{pattern})$"):
-            validator = SchemaValidator(core_schema.str_schema(pattern=text, regex_engine="rust-regex"))
+        return _compiled(_RE2_TOKEN.sub(_for_rust, pattern))
     except SchemaError as error:
         reason = str(error).splitlines()[-1].strip().removeprefix("SchemaError: ").removeprefix("error: ").rstrip(".")
         advice = "; use .* to match any text" if pattern.startswith("*") else ""
         raise ValueError(f"{pattern[:80]!r} is not a valid regular expression ({reason}){advice}") from None
+
+
+def _compiled(pattern: str) -> Callable[[str], bool]:
+    # It must also be valid alone, or an unbalanced expression such as `a)|(b` could escape the anchors.
+    for text in (pattern, f"(?is)^(?:{pattern})$"):
+        validator = SchemaValidator(core_schema.str_schema(pattern=text, regex_engine="rust-regex"))
     return validator.isinstance_python
+
+
+def _for_rust(token: re.Match[str]) -> str:
+    """Escape the text that RE2 reads literally, and that Rust's engine refuses."""
+    if token["quoted"] is not None:
+        return "".join(f"\\x{{{ord(each):x}}}" for each in token["quoted"])
+    if token["members"] is not None:
+        return f"[{_CLASS_MEMBER.sub(lambda member: member[1] or _ESCAPED_BRACKET, token['members'])}]"
+    return token["kept"] or "\\" + token[0]
 
 
 @lru_cache(maxsize=4096)

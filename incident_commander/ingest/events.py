@@ -19,6 +19,7 @@ from ..domain.traits import Traits
 from ..store import EndpointReport, Unit
 from .correlation import CallPaths
 from .merging import deliveries
+from .words.severity import has_assumed_severity
 
 _PATHS: LRUCache[int, CallPaths] = LRUCache(4)
 """The paths of the latest topologies, by their identity. Every request needs them, and a topology rarely changes."""
@@ -160,4 +161,5 @@ def alert_payload(alert: Alert, reason: str, source: str | None = None) -> JsonO
         "starts_at": alert.starts_at.isoformat(),
         "ends_at": alert.ends_at.isoformat() if alert.ends_at else None,
         "reason": reason,
+        **({"assumes_severity": True} if has_assumed_severity(alert) else {}),
     }

@@ -7,9 +7,11 @@ from ..domain.health import SETUP_PATH, HealthRow
 from ..domain.notification import Notification
 from ..domain.texts import wording as text
 from ..domain.texts.messages import as_sentence
+from .reachability import has_fallback, lost_routes
 from .routes.routing import RouteCriteria, Routing
 
 NAME = "notifications"
+ON_CALL_PATH = "/ops/on-call"
 _MOST_EXPLAINED = 2
 LATE = timedelta(seconds=30)
 """If a page has waited this long, notifications are reported as degraded even if no channel has failed."""
@@ -28,18 +30,37 @@ def notification_rows(
     if not routing.channels:
         detail = "No channel is connected, so nobody is notified."
         return (HealthRow(name=NAME, state="off", detail=detail, link=f"{SETUP_PATH}#notifications"),)
-    since = oldest_page_at(waiting.values(), undecided_since)
-    age = datetime.now(UTC) - since if since else timedelta()
+    since, now = oldest_page_at(waiting.values(), undecided_since), datetime.now(UTC)
+    age = now - since if since else timedelta()
     problems = [each for each in (stalled, *_failing(tuple(waiting.values()))) if each]
     details = problems or [f"notifications go to {text.counted(len(routing.channels), 'channel')}"]
     if since is not None:
         details = [*details, f"the oldest undelivered page is {text.duration(max(0, age.total_seconds()))} old"]
     detail = as_sentence("; ".join(details))
     row = HealthRow(name=NAME, state="degraded" if problems or age > LATE else "ok", detail=detail)
+    if lost := lost_routes(routing, _failing_channels(waiting.values()), now):
+        detail = f"{lost.description} {detail}" if problems else lost.description
+        row = HealthRow(name=NAME, state="down", detail=detail, link=ON_CALL_PATH)
     rows = [row] if routing.file is None or routing.on_call is None else [row, _on_call(routing)]
     if routing.file is not None and routing.file.warnings:
         rows.append(HealthRow(name="route patterns", state="degraded", detail=" ".join(routing.file.warnings)))
     return tuple(rows)
+
+
+def delivery_problem(
+    routing: Routing, waiting: Mapping[int, Notification], undecided_since: datetime | None, stalled: str
+) -> str:
+    """Return why a new page might reach nobody, or an empty string if its route or the fallback would deliver it.
+
+    The arguments are those of `notification_rows`.
+    """
+    row, now = notification_rows(routing, waiting, undecided_since, stalled)[0], datetime.now(UTC)
+    if row.state == "ok":
+        return ""
+    untried = (each for each in waiting.values() if not all(delivery.failure for delivery in each.deliveries))
+    since, failing = oldest_page_at(untried, undecided_since), _failing_channels(waiting.values())
+    is_stuck = bool(stalled) or (since is not None and now - since > LATE)
+    return "" if not is_stuck and has_fallback(routing, failing, now) else row.detail
 
 
 def oldest_page_at(waiting: Iterable[Notification], undecided_since: datetime | None) -> datetime | None:
@@ -48,6 +69,10 @@ def oldest_page_at(waiting: Iterable[Notification], undecided_since: datetime | 
     """
     times = [each.created_at for each in waiting if each.urgent and not each.acknowledging]
     return min((at for at in (*times, undecided_since) if at), default=None)
+
+
+def _failing_channels(waiting: Iterable[Notification]) -> set[str]:
+    return {delivery.channel for each in waiting for delivery in each.deliveries if delivery.failure}
 
 
 def _failing(waiting: Sequence[Notification]) -> list[str]:
@@ -77,7 +102,7 @@ def _on_call(routing: Routing) -> HealthRow:
         if on_call and (found := on_call.problems(name, now))
     ]
     problems += routing.unreachable(now)
-    if not problems and on_call and all(each.layers for each in on_call.schedules.values()):
+    if not problems and on_call and not any(each.is_external for each in on_call.schedules.values()):
         return HealthRow.valid("on call", f"{detail}.")  # there is no calendar to read
     if not problems:
         return HealthRow(name="on call", state="ok", detail=f"{detail}.")

@@ -26,6 +26,7 @@ from .decisions.history import Condition
 from .decisions.updates import ENDED, Change, phase_in
 
 MOST_SERVICES = 6
+MOST_APPROVERS = 3
 LONGEST_LINK = 1000
 LONGEST_COMMAND = 1000
 LONGEST_SENTENCE = 500
@@ -44,6 +45,16 @@ _STATES: dict[Phase, str] = {
     "fixed": "resolved",
     "over": "closed",
 }
+_CHANGES: dict[Change, str] = {
+    "back": "back",
+    "worse": "now worse",
+    "untaken": "not acknowledged",
+    "cause": "new diagnosis",
+    "service": "more services affected",
+    "model": "the model's conclusion",
+    "unreachable": "nobody else can be reached",
+}
+_UNREACHABLE = "You are paged because nobody on this alert's route can be reached. Check their channels afterwards.\n"
 
 
 def subject_of(
@@ -53,6 +64,7 @@ def subject_of(
     paged_for: Condition | None = None,
     *,
     is_merged: bool = False,
+    approvers: Sequence[str] = (),
 ) -> str:
     """Return the subject, for example `CRITICAL, needs you: HighErrorRatio on checkout`.
 
@@ -60,26 +72,30 @@ def subject_of(
         paged_for: The alert that the recipient is paged for. If the incident's title is about another alert, the
             subject describes this alert instead.
         is_merged: Whether the incident ended because all its alerts were moved to another one.
+        approvers: The people who are asked for the approval, if the recipient cannot give it.
     """
-    state = _STATES[phase_of(record)]
+    state = "waiting for an approver" if approvers else _STATES[phase_of(record)]
     if record.incident.taken_by and phase_of(record) == "needs_person":
         state = "acknowledged"
-    if is_merged:
-        state = "now part of another incident"
-    elif change == "back":
-        state = f"back, {state}" if state else "back"
-    elif change in ("handed_over", "assigned") and (event := _last_assignment(record)) is not None:
-        state = f"{text.words(change)} to {one_line(str(event.payload.get('to') or event.payload['by']), 60)}"
-    elif change == "untaken":
-        state = "not acknowledged"
-    elif change in ("cause", "service") and phase_of(record) not in ENDED:
-        state = "new diagnosis" if change == "cause" else "more services affected"
-    elif change == "model":
-        state = "the model's conclusion"
-    elif change == "worse":
-        state = f"now worse, {state}" if state else "now worse"
+    state = "now part of another incident" if is_merged else _state_after(change, record, state)
     told = f"{severity.upper()}, {state}" if state else severity.upper()
     return f"{told}: {one_line(_other_alert(record, paged_for) or record.incident.title, 160)}"
+
+
+def _state_after(change: Change, record: IncidentRecord, state: str) -> str:
+    """Return the words with which a subject reports a change, given those for the incident's state."""
+    if change in ("back", "worse"):
+        return ", ".join(filter(None, (_CHANGES[change], state)))
+    if change in ("handed_over", "assigned") and (event := _last_assignment(record)) is not None:
+        return f"{text.words(change)} to {one_line(str(event.payload.get('to') or event.payload['by']), 60)}"
+    if change in ("cause", "service") and phase_of(record) in ENDED:
+        return state
+    return _CHANGES.get(change, state)
+
+
+def why_paged(change: Change) -> str:
+    """Return a first line for somebody who would not usually be paged for an alert, or else an empty string."""
+    return _UNREACHABLE if change == "unreachable" else ""
 
 
 def body_of(
@@ -89,6 +105,7 @@ def body_of(
     now: datetime,
     paged_for: Condition | None = None,
     opinion: ModelOpinion | None = None,
+    approvers: Sequence[str] = (),
 ) -> str:
     """Return the whole message, one fact per line.
 
@@ -96,6 +113,7 @@ def body_of(
         page: The URL of the incident's page.
         paged_for: The alert that the recipient is paged for. Its text and its links come first.
         opinion: The model's conclusion, of which the message has only the outcome and the confidence.
+        approvers: The people who are asked for the approval, if the recipient cannot give it.
     """
     lines = (
         assignment_line(record),
@@ -108,6 +126,7 @@ def body_of(
         done_line(record),
         _ending(record),
         needed_line(record),
+        _approvers_line(approvers),
         *_fix_lines(record),
         _withheld_detail(record),
         f"Incident: {page}",
@@ -309,6 +328,11 @@ def needed_line(record: IncidentRecord) -> str:
     """Return the line that says who has acknowledged the incident and what the recipient has to do."""
     taken_by = "" if phase_of(record) in ("fixed", "over") else record.incident.taken_by
     return (f"Acknowledged by {one_line(taken_by, 60)}. " if taken_by else "") + next_step(record)
+
+
+def _approvers_line(approvers: Sequence[str]) -> str:
+    names = some_of([one_line(name, 60) for name in approvers], MOST_APPROVERS)
+    return f"This needs an approver, so the request was also sent to {names}." if approvers else ""
 
 
 def next_step(record: IncidentRecord) -> str:

@@ -13,7 +13,7 @@ from ..domain.telemetry import PRODUCTION
 from ..ingest.identity import identify, identity_reading, stage_in, usual_label
 from ..ingest.labels import short_host
 from ..ingest.stages import places_of
-from ..ingest.words.severity import severity_of
+from ..ingest.words.severity import has_assumed_severity, severity_of
 
 # The names of the conditions that are not about a single label. A label's name never contains a space.
 SERVICES, ENVIRONMENTS, SERVICE_OR_MACHINE = "any service", "any environment", "service or machine"
@@ -31,6 +31,7 @@ class RouteCriteria:
         environments: Every name for the alert's environment, from `places_of`.
         name: The name of the alert's rule.
         environment: The environment that is stored with the alert.
+        assumes_severity: Whether the alert's severity is missing or unknown, so that `severity` is only the default.
     """
 
     severity: Severity
@@ -39,13 +40,21 @@ class RouteCriteria:
     name: str = ""
     labels: Mapping[str, str] = field(default_factory=dict, hash=False)
     environment: str = ""
+    assumes_severity: bool = False
 
     @classmethod
     def of(cls, alert: Alert) -> "RouteCriteria":
         about, services = identify(alert.labels), (alert.service,) if alert.service else ()
         environment = alert.environment or about.environment or ""
         places = places_of(environment, alert.namespace or about.namespace or "", about.scope)
-        return cls(alert.severity, services, places, alert.name, alert.labels, environment)
+        return cls(alert.severity, services, places, alert.name, alert.labels, environment, has_assumed_severity(alert))
+
+    def named(self, services: tuple[str, ...]) -> "RouteCriteria":
+        """Return the criteria that the alert would have if its service had only ever had this name, or none."""
+        labels = {
+            name: value for name, value in self.labels.items() if name not in (FORMER_SERVICE, DISCOVERED_SERVICE)
+        }
+        return replace(self, services=services, labels=labels)
 
     @property
     def environment_labels(self) -> tuple[str, ...]:
@@ -86,6 +95,14 @@ class RouteCriteria:
             names = tuple(dict.fromkeys((*self.services, *self.established_services)))
             by_machine = label == SERVICE_OR_MACHINE and (not names or self._had_no_service)
             return (*names, *(self.values("node") if by_machine else ()))
+        return (*self._sent(label), *filter(None, self._understood(_usual_name(label))))
+
+    def exact_values(self, label: str) -> tuple[str, ...]:
+        """Return a label's values without their synonyms: as they were sent, or else as they were understood."""
+        is_service = _usual_name(label) == "service"  # both of its names are exact
+        return (not is_service and self._sent(label)) or self.values(label)
+
+    def _sent(self, label: str) -> tuple[str, ...]:
         name = _usual_name(label)
         if label in self.labels:
             sent = [self.labels[label]]
@@ -93,7 +110,11 @@ class RouteCriteria:
             sent = [value for each, value in self.labels.items() if _usual_name(each) == name]
         if name == "severity":  # a person may have changed the severity since the alert was sent
             sent = [word for word in sent if severity_of(word) in (None, self.severity)]
-        return tuple(value for value in (*sent, *self._understood(name)) if value)
+        return tuple(filter(None, sent))
+
+    def stated_values(self, label: str) -> tuple[str, ...] | None:
+        """Return what was sent for a label whose value was only assumed, or None if its value was not assumed."""
+        return self._sent(label) if self.assumes_severity and _usual_name(label) == "severity" else None
 
     def _understood(self, name: str) -> tuple[str | None, ...]:
         reading = identity_reading()
@@ -129,12 +150,29 @@ class Matcher:
 
     def matches(self, alert: RouteCriteria) -> bool:
         """Return whether the condition holds for an alert."""
+        if self.mutes and (stated := alert.stated_values(self.label)) is not None:
+            return not self.negated and bool(stated) and self.holds_exactly_for(stated)
         if self.syntax == "strict wildcard":
             names = alert.established_services if self.label == SERVICES else alert.established_environments
             values = tuple(filter(None, names))
         else:
             values = (alert.without_discovered_name if self.mutes else alert).values(self.label)
         return self.holds_for(values, alert.is_from_production)
+
+    def matches_exactly(self, alert: RouteCriteria) -> bool:
+        """Return whether a condition that holds for an alert would also hold without synonyms and case folding."""
+        return self.holds_exactly_for(alert.exact_values(self.label))
+
+    def holds_exactly_for(self, values: tuple[str, ...]) -> bool:
+        """Return whether one of the values matches as it is spelled. A negated condition needs no synonym."""
+        return self.negated or any(
+            self._fits_exactly(each, value) for each in self.patterns for value in values or [""]
+        )
+
+    def _fits_exactly(self, pattern: str, value: str) -> bool:
+        if self.syntax == "expression":
+            return expression(pattern)(value)
+        return value == pattern or (self.syntax != "literal" and fnmatchcase(value, pattern))
 
     def holds_for(self, values: tuple[str, ...], is_from_production: bool) -> bool:
         """Return whether the condition holds for the values of its label."""
@@ -178,6 +216,18 @@ class Matcher:
             if self.mutes or spelling not in identity_reading().environment.ambiguous
         }
         return bool(stages) and PRODUCTION not in stages
+
+
+def is_about_services(matcher: Matcher) -> bool:
+    """Return whether a matcher is a condition on the name of the alert's service."""
+    return matcher.label == SERVICES or _usual_name(matcher.label) == "service"
+
+
+def meaning_of(matcher: Matcher) -> tuple[str, frozenset[str], bool, bool]:
+    """Return a value that is the same for two matchers that differ only in synonyms and letter case."""
+    is_expression = matcher.syntax == "expression"
+    patterns = (each if is_expression else _normalised(matcher.label, each) for each in matcher.patterns)
+    return _usual_name(matcher.label), frozenset(patterns), matcher.negated, is_expression
 
 
 def label_matchers(written: Iterable[str], *, mutes: bool) -> tuple[Matcher, ...]:

@@ -3,19 +3,17 @@
 import asyncio
 import logging
 import time
-from collections.abc import Callable, Iterable, Sequence
-from datetime import datetime, timedelta
+from collections.abc import Callable, Iterable
+from datetime import timedelta
 from pathlib import Path
 
 from ..domain.alert import URGENT, Severity
-from ..domain.event import INSTALLATION
 from ..domain.health import HealthRow
-from ..domain.notification import Delivery, Notification
 from ..store import Database, Unit
 from .decisions.watcher import PAUSE_SECONDS, Watcher
 from .delivery.courier import TOGETHER, Courier
-from .delivery.publishing import publish
-from .health import NAME, notification_rows, oldest_page_at
+from .delivery.publishing import of_installation, publish
+from .health import delivery_problem, notification_rows, oldest_page_at
 from .links import Links
 from .on_call.roster import REFRESH_SECONDS
 from .routes.reloading import Reloader, difference_from_leader
@@ -137,14 +135,15 @@ class Notifications:
 
     async def problem(self) -> str:
         """Return why pages cannot currently be delivered, or an empty string if they can."""
-        row = next(row for row in await self.state() if row.name == NAME)
-        return "" if row.state == "ok" else row.detail
+        async with self._database.read(urgent=True) as unit:
+            waiting = await unit.outbox.waiting()
+        return delivery_problem(self.routing, waiting, self.watcher.urgent_since, self._stalled())
 
     async def send_test(self, name: str, by: str) -> tuple[Tested, ...]:
         """Send a test page to a person, a channel or a schedule, and record the result. Raises UnknownRecipient."""
         now = self._database.now()
         results = await send_test(self.routing, name, by, now)
-        sent = _of_installation(SUBJECT, f"{by} sent a test page to {name}.", "critical", (), now)
+        sent = of_installation(SUBJECT, f"{by} sent a test page to {name}.", "critical", (), now)
         taken = tuple(each.channel for each in results if not each.failure)
         async with self._database.write(urgent=True) as unit:
             failures = tuple(f"{each.channel}: {each.failure}" for each in results if each.failure)
@@ -180,7 +179,7 @@ class Notifications:
             routes = (each for each in routing.file.routes if severity in (each.severities or (severity,)))
             first = (each for route in routes for each in routing.chain(route, now).steps[0])
             channels = tuple(dict.fromkeys((*first_channels(first), *channels)))
-        notification = _of_installation(f"{severity.upper()}: {subject}", body, severity, channels, now)
+        notification = of_installation(f"{severity.upper()}: {subject}", body, severity, channels, now)
         if channels:
             await unit.outbox.add(notification)
         else:
@@ -206,7 +205,7 @@ class Notifications:
         names = tuple(dict.fromkeys((*first_channels(first), *routing.always)))
         if not (pages and names):
             return await self._inform(unit, names, subject, body, "low")
-        await unit.outbox.add(_of_installation(subject, body, "high", names, now))
+        await unit.outbox.add(of_installation(subject, body, "high", names, now))
         return True
 
     async def _inform(self, unit: Unit, names: Iterable[str], subject: str, body: str, severity: Severity) -> bool:
@@ -216,7 +215,7 @@ class Notifications:
         """
         channels = [name for name in dict.fromkeys(names) if not self.routing.channels[name].keeps_incidents]
         if channels:
-            await unit.outbox.add(_of_installation(subject, body, severity, channels, self._database.now()))
+            await unit.outbox.add(of_installation(subject, body, severity, channels, self._database.now()))
         return bool(channels)
 
     def is_stalled(self) -> bool:
@@ -238,19 +237,3 @@ class Notifications:
         if self.is_stalled():
             return f"paging has made no progress for more than {STALLED_SECONDS:g} s; see the server's log"
         return ""
-
-
-def _of_installation(
-    subject: str, body: str, severity: Severity, channels: Sequence[str], now: datetime
-) -> Notification:
-    return Notification(
-        incident_id=INSTALLATION,
-        audience="on_call",
-        severity=severity,
-        urgent=severity in URGENT,
-        subject=subject,
-        body=body,
-        line=body,
-        created_at=now,
-        deliveries=tuple(Delivery(channel=channel, next_at=now) for channel in channels),
-    )

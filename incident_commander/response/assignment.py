@@ -9,7 +9,8 @@ from ..domain.base import IncidentId, JsonObject
 from ..domain.event import PAGER, Event, EventKind, NewEvent
 from ..domain.incident import Incident
 from ..domain.reason_codes import CodedReason
-from ..paging.decisions.teams import WHOLE_INCIDENT, Responder, Share, share_of
+from ..paging.decisions.histories import standing
+from ..paging.decisions.teams import WHOLE_INCIDENT, Responder, Share, scope_of_all, share_of
 from ..paging.routes.routing import Routing
 from ..paging.silences import active_silences
 from ..store import Database, Unit
@@ -75,6 +76,31 @@ async def acknowledge(
     return share
 
 
+async def assign(
+    database: Database,
+    routing: Routing,
+    incident_id: IncidentId,
+    to: str,
+    operator: str,
+    reason: str = "",
+    *,
+    share: Share = WHOLE_INCIDENT,
+) -> None:
+    """Acknowledge an incident in a person's name, which may be the operator's own.
+
+    Raises:
+        UnknownPerson: The person is somebody else, and cannot be told that they have the incident.
+        UnknownIncident, NotPossible: See `take`.
+    """
+    person = routing.person(to)
+    if to != operator and (person is None or person != routing.person(operator)):
+        async with database.read() as unit:
+            is_real = (await unit.incidents.get(incident_id)).traits.staffed
+        if is_real:
+            _require_reachable(routing, to)
+    await take(database, incident_id, to, operator, reason, share=share)
+
+
 async def hand_over(
     database: Database,
     routing: Routing,
@@ -92,11 +118,13 @@ async def hand_over(
         NotPossible: The incident has ended or belongs to a practice run.
         UnknownPerson: The new holder cannot be paged.
     """
-    if routing.file is not None and routing.file.people and routing.person(to) is None:
-        raise UnknownPerson(f"{to} cannot be paged, because the routes file has no person with this name")
+    _require_reachable(routing, to)
+    payload: JsonObject = {"to": to, "reason": reason, **_scope(share)}
+    if share.scope is None:  # a handover must not extend to the teams whose alerts join the incident later
+        _, plan, _ = await standing(database, routing, incident_id)
+        payload["teams"] = scope_of_all(plan).model_dump(mode="json")
     async with database.write(urgent=True) as unit:
         incident, events = await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id)
-        payload: JsonObject = {"to": to, "reason": reason, **_scope(share)}
         await _record(database, unit, incident, events, "incident.handed_over", operator, payload, "")
 
 
@@ -118,6 +146,20 @@ async def release(
             payload: JsonObject = {"by": incident.taken_by or operator, "reason": reason}
             payload |= CodedReason(via_pagerduty=via_pagerduty).fields()
             await _record(database, unit, incident, events, "incident.released", operator, payload, "")
+
+
+def can_be_told(routing: Routing, name: str) -> bool:
+    """Return whether a person can be told that they have an incident.
+
+    If the routes have no people, the shared channels tell everybody.
+    """
+    return routing.file is None or not routing.file.people or bool(routing.channels_of(name))
+
+
+def _require_reachable(routing: Routing, name: str) -> None:
+    if not can_be_told(routing, name):
+        why = "they have no channel" if routing.person(name) else "the routes file has no person with this name"
+        raise UnknownPerson(f"{name} cannot be paged, because {why}")
 
 
 async def _record(

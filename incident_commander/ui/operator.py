@@ -16,6 +16,7 @@ from ..access.rights import RIGHTS
 from ..domain.health import SETUP_PATH
 from ..domain.release import RELEASE
 from ..ingest import CannotRegroup
+from ..paging.decisions.entitlement import OtherTeam
 from ..response.approvals import NotAwaiting
 from ..response.manual import NotPossible
 from ..response.memory import NotRemembered
@@ -40,7 +41,7 @@ CALLER: ContextVar[Operator] = ContextVar("caller")
 SIGN_IN = "Sign in to do this."
 _REFUSALS = (
     ValueError, NotAwaiting, NotAdvised, NotQuarantined, NotRemembered, NotPossible, CannotRegroup, UnknownIncident,
-    Unauthenticated, TooManyAttempts, NotRunning,
+    Unauthenticated, TooManyAttempts, NotRunning, OtherTeam,
 )  # fmt: skip
 
 

@@ -1,4 +1,4 @@
-"""An incident can be assigned only to somebody who exists, and roles limit what is acknowledged and silenced."""
+"""An incident can be assigned only to somebody who exists, and roles limit what is silenced."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -7,6 +7,7 @@ import pytest
 from incident_commander.paging.silences import moment
 from incident_commander.ui.ops.commands import carry_out
 
+from ..api.acting import ACTING
 from ..api.served import assert_refused, webhook
 from .team import team_in
 
@@ -26,10 +27,11 @@ async def test_with_accounts_an_unknown_name_is_refused_with_the_nearest_one(tea
     path = f"/api/incidents/{incident}/take"
     await team.member("responder", "Grace")
     await team.invitation("Gone", "responder")
-    (await team.operator.post(path, json={"by": "Gone"})).raise_for_status()
+    (await team.visitor(**ACTING | {"Incident-Commander-Operator": "Gone"}).post(path, json={})).raise_for_status()
     (await team.operator.delete("/api/people/Gone")).raise_for_status()
-    for written, meant in (("GRACE", "Grace"), ("Benedikt", "benedikt")):
-        assert (await team.operator.post(path, json={"by": written})).json()["taken_by"] == meant
+    assert (await team.operator.post(path, json={"by": "Benedikt"})).json()["taken_by"] == "benedikt"
+    refusal = assert_refused(await team.operator.post(path, json={"by": "GRACE"}), 422, "by")
+    assert refusal["problem"].startswith("Grace cannot be paged")
     for written, nearest in (("Nobody Atall", ""), ("Gone", ""), ("Grase", "'Grace'"), ("benedict", "'benedikt'")):
         refusal = assert_refused(await team.operator.post(path, json={"by": written}), 422, "by")
         assert f"the nearest name is {nearest}" in refusal["problem"]
@@ -40,15 +42,16 @@ async def test_with_accounts_an_unknown_name_is_refused_with_the_nearest_one(tea
     assert (await team.operator.post(path, json={})).is_success, "the operator token needs no account"
 
 
-async def test_without_accounts_any_name_is_accepted_and_a_later_handover_can_be_undone(team):
-    incident = await team.incident("checkout")
-    answer = await team.operator.post(f"/api/incidents/{incident}/take", json={"by": "Nobody Atall"})
-    assert answer.json()["taken_by"] == "Nobody Atall"
-    await team.member("responder", "Grace")
-    done = await carry_out(team.commander.operations, "Grace", {"do": "take", "incident": incident})
-    await carry_out(team.commander.operations, "Grace", {"incident": incident, **done.undo})
-    async with team.commander.database.read() as unit:
-        assert (await unit.incidents.get(incident)).taken_by == "Nobody Atall"
+async def test_without_accounts_or_people_any_name_is_accepted_and_a_later_handover_can_be_undone(tmp_path):
+    async with team_in(tmp_path) as team:
+        incident = await team.incident("checkout")
+        answer = await team.operator.post(f"/api/incidents/{incident}/take", json={"by": "Nobody Atall"})
+        assert answer.json()["taken_by"] == "Nobody Atall"
+        await team.member("responder", "Grace")
+        done = await carry_out(team.commander.operations, "Grace", {"do": "take", "incident": incident})
+        await carry_out(team.commander.operations, "Grace", {"incident": incident, **done.undo})
+        async with team.commander.database.read() as unit:
+            assert (await unit.incidents.get(incident)).taken_by == "Nobody Atall"
 
 
 async def test_a_handover_needs_a_person_who_can_be_paged(team):
@@ -59,23 +62,6 @@ async def test_a_handover_needs_a_person_who_can_be_paged(team):
     assert (await team.operator.post(path, json={"to": "benedikt"})).json()["taken_by"] == ""
     async with team.commander.database.read() as unit:
         assert (await unit.ledger.of_incident(incident))[-1].kind == "incident.handed_over"
-
-
-async def test_a_limited_role_acknowledges_for_its_own_services_unless_it_chooses_all_teams(team):
-    incident, other = await team.incident("checkout"), await team.incident("search")
-    merged = await team.operator.post(f"/api/incidents/{incident}/merge", json={"incident_id": other, "reason": "same"})
-    merged.raise_for_status()
-    grace = await team.member("responder:checkout")
-    for body, still_paging, taken_by in (
-        ({"all_teams": False}, ["benedikt"], ""),
-        ({}, ["benedikt"], ""),
-        ({"all_teams": True}, None, "Grace"),
-    ):
-        assert (await grace.post(f"/api/incidents/{incident}/take", json=body)).json().get(
-            "still_paging"
-        ) == still_paging
-        async with team.commander.database.read() as unit:
-            assert (await unit.incidents.get(incident)).taken_by == taken_by
 
 
 async def test_a_limited_role_can_silence_only_its_own_services(team):

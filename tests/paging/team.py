@@ -8,12 +8,14 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from unittest.mock import AsyncMock, patch
 
+from incident_commander.access.rights import Rights
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.base import Fingerprint
 from incident_commander.ingest import Intake, merge, split
 from incident_commander.paging.channels import Channel, Message, channels_of
 from incident_commander.paging.decisions.teams import Responder, share_of
 from incident_commander.paging.on_call.roster import OnCall
+from incident_commander.paging.routes.directory import Account
 from incident_commander.paging.routes.routing import Routing
 from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.paging.service import Notifications
@@ -53,7 +55,7 @@ class Attempt:
 
 
 def receiver_of(channel):
-    return re.search(r"://([\w-]+)|(pagerduty|pover)", channel.split(": ")[-1]).group(0).removeprefix("://")
+    return re.search(r"://([\w-]+)|(pagerduty|pover|SMS)", channel.split(": ")[-1]).group(0).removeprefix("://")
 
 
 class Team:
@@ -89,15 +91,20 @@ class Team:
         return "it is down" if to in self.down else ""
 
     async def post(self, key, severity="critical", service="checkout", *, source="alertmanager", **labels):
-        """Store a firing alert, without paging yet. Alerts with the same service are grouped."""
+        """Store a firing alert, without paging yet. Alerts with the same service are grouped.
+
+        With the severity None, the alert does not state one.
+        """
         before = self.alerts.get(key)
+        stated = {"severity": "warning"} if severity == "medium" else {}  # medium is also the default
+        severity = severity or "medium"
         self.alerts[key] = Alert(
             fingerprint=Fingerprint(key),
             name=labels.get("alertname", key),
             service=service,
             severity=severity,
             status="firing",
-            labels={"alertname": key, "service": service, **labels},
+            labels={"alertname": key, "service": service, **stated, **labels},
             annotations={},
             ends_at=None,
             source=source,
@@ -125,6 +132,15 @@ class Team:
         routing = self.notifications.routing
         await acknowledge(self.database, routing, (await self.incident(key)).id, Responder.person(routing, by))
         return await self.settle()
+
+    async def acknowledge_within_role(self, key, responder):
+        await acknowledge(self.database, self.notifications.routing, (await self.incident(key)).id, responder)
+        return await self.settle()
+
+    async def give_roles(self, **roles):
+        """Give each of these people an account with a role such as `responder:shop`."""
+        accounts = [Account(name, Rights.of([role], {})) for name, role in roles.items()]
+        await self.notifications.routing.replace_accounts(accounts)
 
     async def hand_over(self, key, to, by):
         routing, incident = self.notifications.routing, (await self.incident(key)).id

@@ -24,6 +24,14 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
+from incident_commander.paging.decisions.entitlement import Entitlement, OtherTeam
+from incident_commander.paging.decisions.fallback import FALLBACK
+from incident_commander.paging.decisions.teams import Responder, share_of
+from incident_commander.response.assignment import assign
+from incident_commander.response.people import edits
+from incident_commander.response.people.assignees import UnknownPerson
+from incident_commander.response.people.requests import EditAsked, SnoozeAsked
+
 from .team import Team, receiver_of, team
 
 WAIT = timedelta(minutes=5)
@@ -35,6 +43,7 @@ people.gus.notify = "json://gus.example"
 people.hana.notify = "json://hana.example"
 people.zoe.notify = "json://zoe.example"
 people.ivo.notify = "json://ivo.example"
+people.una.notify = []
 routes = [
   { matchers = 'team=~"da.*"', notify = "hana", then = "ivo", take_within_minutes = 5 },
   { services = "batch", notify = [] },
@@ -56,6 +65,7 @@ SILENCES = {
     'service="shop",team!="data"': "AB",
 }
 """The services and matchers that are silenced, each with the alerts that it covers."""
+WALT = Responder("walt", services=("batch",))
 keys = st.sampled_from(sorted(SERVICES))
 severities = st.sampled_from(["critical", "high", "medium", "critical", "high", "low"])
 
@@ -101,7 +111,7 @@ class WatchedTeam(Team):
             waiting = await unit.outbox.waiting()
         for notification in waiting.values():
             for delivery in notification.deliveries:
-                for page in delivery.pages:
+                for page in (each for each in delivery.pages if not each.route.startswith(FALLBACK)):
                     steps = self.log.escalations[notification.incident_id, page.route, page.started_at]
                     if page.step not in steps:
                         steps[page.step] = Step(receiver_of(delivery.channel), self.now)
@@ -322,9 +332,62 @@ class Paging(RuleBasedStateMachine):
             self.restart()
         for _ in range(waits):
             self.time_passes(WAIT.seconds)
-            self.an_urgent_alert_is_being_escalated_unless_it_is_acknowledged_muted_or_silenced()
+            self.every_team_with_an_urgent_alert_is_paged_until_somebody_entitled_stops_that()
         self.run(self.team.acknowledge_for_team(key, "zoe"))
         self.acknowledged(key)
+
+    @precondition(lambda self: self.firing)
+    @rule(data=st.data(), key=keys)
+    def another_team_joins_during_a_handover(self, data, key):
+        if (first := self.some_open(data)) is None or key in self.firing or not self.chain(key, "critical"):
+            return
+        incident, alerts = self.firing[first].incident, self.alerts_with(first)
+        if any(self.chain(key, "critical") == self.chain(each, at_any_hour=True) for each in alerts):
+            return
+        self.run(self.team.hand_over(first, "zoe", "manager"))
+        self.handed_over.add(incident)
+        for name in alerts:
+            self.firing[name].seen = self.firing[name].acknowledged = False
+        before = set(self.team.log.escalations)
+        self.fire(key, "critical")
+        if self.firing[key].incident != incident:
+            self.regroup(first, key)
+        started = [steps for name, steps in self.team.log.escalations.items() if name not in before]
+        assert all(steps[0].person != "zoe" for steps in started), f"the handover has taken over {key}"
+        self.every_team_with_an_urgent_alert_is_paged_until_somebody_entitled_stops_that()
+        self.run(self.team.acknowledge(first, "zoe"))
+        self.acknowledged(first)
+
+    @precondition(lambda self: self.needing_attention())
+    @rule(data=st.data(), move=st.sampled_from(["severity", "snooze", "close", "merge", "all teams", "take for"]))
+    def a_limited_role_tries_to_stop_another_team(self, data, move):
+        """Walt's role covers only `batch`, which is muted, and no chain pages him. The invariants check the rest."""
+        key = data.draw(st.sampled_from(sorted(self.needing_attention())))
+        incident = self.incident(key)
+        if incident.ended_at is None and not (move == "severity" and incident.severity == "low"):
+            with pytest.raises(OtherTeam):
+                self.run(self.limited_move(move, incident.id, self.chain(key)[0]))
+            self.run(self.team.acknowledge_within_role(key, WALT))
+
+    async def limited_move(self, move, incident, paged):
+        database, routing = self.team.database, self.team.notifications.routing
+        walt = Entitlement(database, routing, WALT)
+        if move in ("all teams", "take for"):
+            responder = Responder() if move == "all teams" else Responder.person(routing, paged)
+            await walt.to_take(incident, await share_of(database, routing, incident, responder))
+        elif move in ("severity", "snooze"):
+            snooze = SnoozeAsked.model_construct(until=self.team.now + WAIT)
+            await edits.check(walt, incident, snooze if move == "snooze" else EditAsked(severity="low"))
+        else:
+            await (walt.to_close if move == "close" else walt.to_merge)(incident)
+
+    @precondition(lambda self: self.firing)
+    @rule(data=st.data(), hands_over=st.booleans())
+    def somebody_without_a_channel_is_given_the_incident(self, data, hands_over):
+        if (key := self.some_open(data)) is not None:
+            arguments = self.team.database, self.team.notifications.routing, self.firing[key].incident, "una", "manager"
+            with pytest.raises(UnknownPerson, match="no channel"):
+                self.run(self.team.hand_over(key, "una", "manager") if hands_over else assign(*arguments))
 
     @rule(what=st.sampled_from(sorted(SILENCES)), minutes=st.sampled_from([2, 30]))
     def silence(self, what, minutes):
@@ -351,7 +414,7 @@ class Paging(RuleBasedStateMachine):
             assert {self.chain(key)[0], "zoe"} & paged, f"{key} fires, and its first person was never paged"
 
     @invariant()
-    def an_urgent_alert_is_being_escalated_unless_it_is_acknowledged_muted_or_silenced(self):
+    def every_team_with_an_urgent_alert_is_paged_until_somebody_entitled_stops_that(self):
         for key, alert in self.needing_attention().items():
             if RANK[alert.severity] >= RANK["high"]:
                 incident = self.incident(key)

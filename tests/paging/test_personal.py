@@ -95,7 +95,7 @@ async def test_a_push_whose_contact_is_refused_is_sent_again_with_another(shop):
 async def test_a_failed_push_is_retried_and_a_redirect_is_not_followed(shop, status):
     shop.push.status = status
     await shop.fire("Errors")
-    assert str(status) in await shop.notifications.problem()
+    assert str(status) in (await shop.notifications.state())[0].detail
     shop.push.status = 201
     await shop.wait(20)
     assert len(shop.push.messages) == len(shop.push.requests) == 2
@@ -135,14 +135,14 @@ async def test_the_owner_of_an_expired_device_is_notified_once_and_can_add_it_ag
 @pytest.mark.parametrize(
     ("routes", "paged"),
     [
-        ('{ notify = "ana", then = "ben" }', "ben"),
-        ('{ services = "checkout", notify = "ana" }, { notify = "chat" }', "chat"),
-        ('{ notify = "ana" }', "ben"),
+        ('{ notify = "ana", then = "ben" }', ["ben"]),
+        ('{ services = "checkout", notify = "ana" }, { notify = "chat" }', ["ben", "chat", "chat"]),
+        ('{ notify = "ana" }', ["ben", "chat"]),
     ],
 )
 async def test_a_person_who_loses_their_last_channel_is_reported_and_somebody_else_is_paged(shop, routes, paged):
     await with_push_only(shop, routes)
-    assert [each.split(":")[0] for each in await shop.fire("Errors")] == [paged]
+    assert [each.split(":")[0] for each in await shop.fire("Errors")] == paged
     (row,) = (each for each in await shop.notifications.state() if each.name == "on call")
     assert row.state == "degraded"
     assert "ana has no channel" in row.detail

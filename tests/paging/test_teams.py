@@ -3,6 +3,8 @@
 from incident_commander.paging.decisions.teams import Responder
 from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.response.assignment import acknowledge, take
+from incident_commander.response.people.edits import edit
+from incident_commander.response.people.requests import EditAsked
 
 from .team import team
 
@@ -131,3 +133,40 @@ async def test_the_route_is_paged_again_when_the_new_holder_withdraws_their_ackn
         await shop.acknowledge_for_team("Errors", "ben")
         await shop.wait(600)
         assert await shop.release("Errors", "ben")
+
+
+async def test_a_handover_does_not_cover_a_team_whose_alert_joins_later(tmp_path):
+    async with team(tmp_path, TWO_TEAMS) as shop:
+        await shop.fire("Errors")
+        assert await shop.hand_over("Errors", "ben", "ana") == HANDED
+        assert "dba: CRITICAL, needs you" in await shop.fire("Locks", team="db")
+        assert await shop.incident("Errors") == await shop.incident("Locks")
+        await shop.acknowledge_for_team("Errors", "ben")
+        assert [await shop.wait(60) for _ in range(2)] == [repeated("cy"), repeated("dba")]
+
+
+async def test_a_handover_for_all_teams_goes_on_for_those_that_have_not_acknowledged(tmp_path):
+    async with team(tmp_path, TWO_TEAMS) as shop:
+        await both_teams_are_paged(shop)
+        await shop.hand_over("Errors", "ben", "manager")
+        await shop.acknowledge_within_role("Locks", Responder("bot", services=("orders-db",)))
+        assert [await shop.wait(60) for _ in range(3)] == [repeated("ana"), repeated("cy"), repeated("ben")]
+
+
+async def test_changing_the_severity_does_not_extend_an_acknowledgement_to_another_team(tmp_path):
+    async with team(tmp_path, TWO_TEAMS) as shop:
+        await shop.fire("Errors", "high")
+        await shop.acknowledge_for_team("Errors", "ana")
+        await shop.fire("Locks", "high", team="db")
+        await edit(shop.database, (await shop.incident("Errors")).id, "ana", EditAsked(severity="critical"))
+        await shop.settle()
+        assert [await shop.wait(60) for _ in range(2)] == [repeated("cy"), repeated("dba")]
+
+
+async def test_a_limited_role_does_not_acknowledge_the_silenced_alert_of_another_team(tmp_path):
+    async with team(tmp_path, TWO_TEAMS) as shop:
+        await both_teams_are_paged(shop)
+        await shop.silence(10, alert="Errors")
+        await shop.silence(10, alert="Locks")
+        await shop.acknowledge_within_role("Errors", Responder("walt", services=("checkout",)))
+        assert [each for each in await shop.wait(600) if "needs you" in each] == ["dba: CRITICAL, needs you"]

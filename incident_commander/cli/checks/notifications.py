@@ -7,6 +7,8 @@ from typing import Literal, NamedTuple
 from sqlalchemy.exc import SQLAlchemyError
 
 from ...connections import routing_of
+from ...domain.alert import Alert
+from ...domain.base import utc_now
 from ...domain.health import HealthRow
 from ...domain.manual import Silence
 from ...domain.notification import Notification
@@ -22,13 +24,15 @@ from ...paging.channels.probes import Probed
 from ...paging.health import NAME, notification_rows
 from ...paging.on_call.overrides import load_overrides
 from ...paging.personal.service import PersonalChannels
-from ...paging.routes.reloading import difference_from_leader
+from ...paging.routes.reloading import difference_from_leader, returned_routes_warning
+from ...paging.routes.renamed import renamed_services
 from ...paging.routes.routing import Routing
 from ...paging.routes.routing_file import RoutingError
 from ...paging.silences import silences
 from ..installed import existing_database
 
 _MOST_NAMED = 3
+_RECENT_ALERTS = 2000
 _TEST_MESSAGE = Message(
     "TEST: This is a test message",
     "Somebody ran `incident-commander doctor --deliver` to test this channel. You do not need to do anything.",
@@ -54,6 +58,8 @@ def notifications(
     first, *others = notification_rows(routing, stored.waiting)
     if stored.routes_difference:
         others.append(HealthRow(name="routes", state="degraded", detail=stored.routes_difference))
+    if renamed := renamed_services(routing, stored.alerts, utc_now()):
+        others.append(HealthRow(name="service names", state="degraded", detail=" ".join(renamed)))
     if not test or not routing.channels:
         return (first, *others)
     return (*asyncio.run(_tested(first, routing.channels, deliver=test == "deliver")), *others)
@@ -89,16 +95,17 @@ async def _tested(known: HealthRow, channels: Mapping[str, Channel], *, deliver:
         said.append("Test all channels with `doctor --deliver`, or page one with `notify test NAME`.")
     detail = " ".join(said)
     if failed or known.state != "ok":
-        return (HealthRow(name=NAME, state="degraded", detail=detail), *failed)
+        return (HealthRow(name=NAME, state="down" if known.state == "down" else "degraded", detail=detail), *failed)
     return (HealthRow.untested(NAME, detail) if untested else HealthRow(name=NAME, state="ok", detail=detail),)
 
 
 class Stored(NamedTuple):
-    """The messages in the outbox, the active and scheduled silences, and how the routes differ from the leader's."""
+    """The outbox, the active and scheduled silences, how the routes differ from the leader's, and recent alerts."""
 
     waiting: Mapping[int, Notification] = {}
     silences: Sequence[Silence] = ()
     routes_difference: str = ""
+    alerts: Sequence[Alert] = ()
 
 
 async def stored_state(settings: Settings, routing: Routing) -> Stored:
@@ -118,7 +125,10 @@ async def stored_state(settings: Settings, routing: Routing) -> Stored:
             leader = await leader_status(database)
             is_led = leader is not None and database.now() - leader.at <= SILENT
             difference = await difference_from_leader(database, routing) if is_led else ""
+            if routing.is_saved and not difference:
+                difference = await returned_routes_warning(database)
             async with database.read() as unit:
-                return Stored(await unit.outbox.waiting(), await silences(unit, database.now()), difference)
+                alerts = [each.alert for each in await unit.alerts.recent(_RECENT_ALERTS)]
+                return Stored(await unit.outbox.waiting(), await silences(unit, database.now()), difference, alerts)
         except SQLAlchemyError:  # an older schema, which the next start migrates
             return Stored()

@@ -17,7 +17,7 @@ from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS, MAX_LABELS, MAX_NAME_CHARACTERS
 from ..sources.alertmanager import UNNAMED
 from ..stated import name_from, stated_labels, with_stated
-from ..words.severity import UNSTATED, note_severity, severity_of, stated_severity
+from ..words.severity import UNSTATED, is_assumed, note_severity, severity_of, stated_severity
 
 SOURCE = "opsgenie"
 ALIAS = "opsgenie_alias"
@@ -89,11 +89,14 @@ def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[
     labels = dict(list(labels.items())[: MAX_LABELS - 1]) | {"opsgenie_tiny_id": tiny_id(identity)}
     listed = {**lists, "responders": _responders(fields.get("responders"))}
     links = [text for name, text in details.items() if name.lower() in _LINKS]
+    labelled = ({"alertname": message} | stated | labels, *group)
+    level = _severity(priority, labelled, notes)
     alert = Alert(
         fingerprint=identity,
         name=labels.get("alertname", message),
         service=next(filter(None, map(service, (labels, *group))), None),
-        severity=_severity(priority, ({"alertname": message} | stated | labels, *group), notes),
+        severity=level,
+        assumes_severity=is_assumed(level, labelled, [priority[:100]]),
         status="firing",
         labels=labels,
         annotations={

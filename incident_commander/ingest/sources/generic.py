@@ -33,6 +33,7 @@ from ..webhooks.sender_file import Sender, built_in_senders
 from ..words.severity import (
     UNSTATED,
     first_severity,
+    is_assumed,
     note_severity,
     note_unknown_severity,
     severity_of,
@@ -177,11 +178,14 @@ def _read(
         labels["service"] = told["service"]
     status, ends_at = _read_end(fields, path, stated, said_at, received_at, notes)
     begins = starts_or_received(fields.get("starts_at"), f"{path}starts_at", said_at, notes)
+    level = _read_severity(fields, path, source, nested | labels, status, notes)
+    words = as_text(fields.get("severity")), as_text(fields.get("status"))
     alert = Alert(
         fingerprint=identity,
         name=labels.get("alertname", id),
         service=service(labels),
-        severity=_read_severity(fields, path, source, nested | labels, status, notes),
+        severity=level,
+        assumes_severity=is_assumed(level, [nested | labels], words, source),
         status=status,
         labels=labels,
         annotations=_read_annotations(sent, besides, path, source, notes),

@@ -20,7 +20,7 @@ from ..labels import fingerprint, service
 from ..limits import MAX_LABEL_CHARACTERS
 from ..stages import stage_named
 from ..stated import name_from, stated_labels, with_stated
-from ..words.severity import UNSTATED, note_severity, note_unknown_severity, severity_of, stated_severity
+from ..words.severity import UNSTATED, is_assumed, note_severity, note_unknown_severity, severity_of, stated_severity
 from .alertmanager import UNNAMED
 
 EventAction = Literal["trigger", "acknowledge", "resolve"]
@@ -100,6 +100,7 @@ def parse_pagerduty(
         name=said.name or dedup_key,
         service=said.service,
         severity=said.severity,
+        assumes_severity=said.assumes_severity,
         status="firing" if action == "trigger" else "resolved",
         labels=said.labels,
         annotations={
@@ -170,6 +171,7 @@ class _Said:
     labels: dict[str, str]
     annotations: dict[str, str]
     stated: Mapping[str, str] = field(default_factory=dict)
+    assumes_severity: bool = False
 
 
 def _read_payload(value: JsonValue, client: str, received_at: datetime, notes: list[str], *, required: bool) -> _Said:
@@ -195,6 +197,7 @@ def _read_payload(value: JsonValue, client: str, received_at: datetime, notes: l
         stated = _worst(group, stated, notes)
     elif client == _GRAFANA and stated == "critical":
         stated = stated_severity(details) or stated
+    assumes = is_assumed(stated, _label_sets(nested | details, group), [word], places["source"])
     if group is not None and group.common:
         listed = {"labels of the event": ", ".join(f"{name} = {text}" for name, text in places.items())}
         return _Said(
@@ -204,9 +207,14 @@ def _read_payload(value: JsonValue, client: str, received_at: datetime, notes: l
             severity=stated,
             labels=group.common,
             annotations={**annotations, **listed},
+            assumes_severity=assumes,
         )
     labels = {name: text for name, text in details.items() if _fits_label(custom, name)} | places
-    return _Said(at, summary, service(labels), stated, labels, annotations, nested)
+    return _Said(at, summary, service(labels), stated, labels, annotations, nested, assumes)
+
+
+def _label_sets(details: Mapping[str, str], group: AlertGroup | None) -> tuple[Mapping[str, str], ...]:
+    return (details, *group.alerts) if group else (details,)
 
 
 def _worst(group: AlertGroup, of_event: Severity, notes: list[str]) -> Severity:

@@ -8,13 +8,16 @@ from typing import Literal
 
 from pydantic import Field
 
-from ...domain.alert import URGENT, Severity
+from ...domain.alert import URGENT, Alert, Severity
 from ...domain.files.toml import load_toml
 from ..bad_alert import shown
 from .word_table import WordTable, plain
 
 UNSTATED: Severity = "medium"
 """The default severity for an alert whose severity is missing or unknown."""
+
+_LABELS_ONLY = ("alertmanager", "prometheus", "sns", "eventbridge")
+"""The sources whose alerts can state their severity only in labels."""
 
 _Meaning = Literal["critical", "high", "medium", "low", "unchosen"]
 _FILE = Path(__file__).with_name("severity.toml")
@@ -64,6 +67,24 @@ def stated_severity(labels: Mapping[str, str]) -> Severity | None:
         return level
     others = (severity_of(word) for name, word in labels.items() if name.lower().endswith("severity"))
     return next((each for each in others if each in URGENT), None)
+
+
+def has_assumed_severity(alert: Alert) -> bool:
+    """Return whether an alert has the default severity only because its own is missing or unknown."""
+    return alert.assumes_severity or (alert.source in _LABELS_ONLY and is_assumed(alert.severity, [alert.labels]))
+
+
+def is_assumed(
+    level: Severity, labelled: Iterable[Mapping[str, str]], words: Iterable[str] = (), source: str = ""
+) -> bool:
+    """Return whether a severity is only the default, because none of the labels and words that it is from means it."""
+    if level != UNSTATED or any(severity_of(word, source) == UNSTATED for word in words):
+        return False
+    return not any(
+        _level(labels.get("alertname", "")) == UNSTATED
+        or any(severity_of(word) == UNSTATED for _, word in _stating(labels))
+        for labels in labelled
+    )
 
 
 def first_severity(words: Iterable[str], source: str = "") -> Severity | None:

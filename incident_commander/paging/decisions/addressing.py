@@ -1,7 +1,7 @@
 """Combines an incident's due pages and its update into messages, so that each channel gets one message at a time."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from ...domain.alert import URGENT, Severity
@@ -11,8 +11,8 @@ from ...domain.model_opinion import ModelOpinion
 from ...domain.notification import Delivery, EscalationStep, Notification, NotifiedState
 from ...domain.record import IncidentRecord
 from ...store import Unit
-from ..incident_text import body_of, line_of, page_of, phase_of, subject_of
-from ..routes.routing import Routing, first_channels
+from ..incident_text import body_of, line_of, page_of, phase_of, subject_of, why_paged
+from ..routes.routing import Recipient, Routing, first_channels
 from .due_pages import PagingPlan
 from .history import Condition, History
 from .responsibility import Assignment
@@ -28,7 +28,7 @@ _KINDS: tuple[EventKind, ...] = (
     "incident.status_changed", "diagnosis.made", "predictions.made", "plans.proposed", "plan.edited", "quorum.reached",
     "quorum.failed", "approval.requested", "approval.answered", "action.requested", "action.received",
     "action.unknown", "rollback.received", "order.accepted", "incident.taken", "incident.released",
-    "incident.handed_over",
+    "incident.handed_over", "authorisation.decided",
 )  # fmt: skip
 """The events that the text of a message depends on."""
 
@@ -43,6 +43,7 @@ class Envelope:
         round: The number of times that the escalation chain has already been completed.
         resets_pager: Whether the message only resolves the incident in a paging service such as PagerDuty. This is
             needed because an incident that is acknowledged there cannot page anyone again.
+        approvers: The people who are asked for the approval, if the recipients of this message cannot give it.
     """
 
     change: Change
@@ -52,6 +53,7 @@ class Envelope:
     condition: Condition | None = None
     round: int = 0
     resets_pager: bool = False
+    approvers: tuple[str, ...] = ()
 
 
 def envelopes(
@@ -81,7 +83,7 @@ def envelopes(
         of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
     found = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
     if assignment is not None and update.known is not None:
-        holder = routing.person(assignment.to)
+        holder = routing.directory.anybody(assignment.to)
         if names := [
             name for name in (first_channels([holder]) if holder else routing.always) if name not in of_channel
         ]:
@@ -98,6 +100,14 @@ def envelopes(
     return found
 
 
+def with_approvers(addressed: Sequence[Envelope], approvers: Sequence[Recipient], severity: Severity) -> list[Envelope]:
+    """Add the approval request for these approvers, and say in the other messages who has been asked."""
+    if not approvers:
+        return list(addressed)
+    request = Envelope("needs_approval", severity, severity in URGENT, {name: [] for name in first_channels(approvers)})
+    return [*(replace(each, approvers=tuple(one.name for one in approvers)) for each in addressed), request]
+
+
 def model_envelopes(
     paging: PagingPlan, known: NotifiedState, addressed: Sequence[Envelope], routing: Routing
 ) -> list[Envelope]:
@@ -111,17 +121,23 @@ def model_envelopes(
     return [Envelope("model", known.severity, False, {name: [] for name in names})] if names else []
 
 
+async def recent_record(unit: Unit, incident: Incident) -> IncidentRecord:
+    """Return an incident with the recent events that its messages depend on."""
+    return IncidentRecord(incident, (await unit.ledger.newest_of(incident.id, _KINDS, NEWEST_EVENTS))[::-1])
+
+
 async def written(
     unit: Unit,
-    incident: Incident,
+    record: IncidentRecord,
     addressed: Sequence[Envelope],
     ops: str,
     now: datetime,
     opinion: ModelOpinion | None = None,
 ) -> list[Notification]:
     """Write the text for each envelope, and return the resulting notifications."""
-    record = IncidentRecord(incident, (await unit.ledger.newest_of(incident.id, _KINDS, NEWEST_EVENTS))[::-1])
+    incident = record.incident
     alerts, link, phase = await unit.alerts.of_incident(incident.id), page_of(ops, incident.id), phase_of(record)
+    is_merged = phase == "over" and not alerts
     notifications: list[Notification] = []
     for each in addressed:
         notification = Notification(
@@ -131,9 +147,9 @@ async def written(
             urgent=each.urgent,
             ending=phase in ENDED,
             subject=subject_of(
-                each.change, record, each.severity, each.condition, is_merged=phase == "over" and not alerts
+                each.change, record, each.severity, each.condition, is_merged=is_merged, approvers=each.approvers
             ),
-            body=body_of(record, alerts, link, now, each.condition, opinion),
+            body=why_paged(each.change) + body_of(record, alerts, link, now, each.condition, opinion, each.approvers),
             line=line_of(record, alerts, each.condition, opinion),
             link=link,
             created_at=now,

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from math import inf
 
 from ...domain.alert import SEVERITIES, URGENT, is_worse
 from ...domain.manual import Silence
@@ -38,6 +39,12 @@ class RouteAlerts:
         """The most severe alert that needs attention. Among equally severe alerts, the oldest is chosen."""
         return min(self.unseen or self.active, key=rank)
 
+    @property
+    def may_wait(self) -> bool:
+        """Whether the alerts can wait for the next shift: they are not urgent, and their senders have said so."""
+        conditions = (each.condition for each in self.unseen or self.active)
+        return not any(each.severity in URGENT or each.assumes_severity for each in conditions)
+
 
 def apply_snooze(routes: Mapping[str, RouteAlerts], history: History, routing: Routing, now: datetime) -> None:
     """Remove the active alerts from each snoozed route, unless they have become more severe since the snooze.
@@ -50,9 +57,10 @@ def apply_snooze(routes: Mapping[str, RouteAlerts], history: History, routing: R
             routed.active = [each for each in routed.active if each.condition not in history.snoozed]
         return
     for condition in history.snoozed:
-        snoozed = routes.get(routing.route_for(condition.criteria, now).key)
-        if snoozed and snoozed.active and not is_worse(snoozed.lead.condition.severity, condition.severity):
-            snoozed.active = []
+        for route in routing.routes_for(condition.criteria, now):
+            snoozed = routes.get(route.key)
+            if snoozed and snoozed.active and not is_worse(snoozed.lead.condition.severity, condition.severity):
+                snoozed.active = []
 
 
 def apply_responsibility(routes: Mapping[str, RouteAlerts], history: History, routing: Routing) -> None:
@@ -60,30 +68,45 @@ def apply_responsibility(routes: Mapping[str, RouteAlerts], history: History, ro
     for routed in routes.values():
         routed.unseen = list(routed.active)
     for acknowledgement in history.responsibility.acknowledgements:
-        own = {
-            key: [each for each in routed.episodes if _applies(acknowledgement, key, each.condition, routing)]
-            for key, routed in routes.items()
-        }
-        seen = _seen_episodes(acknowledgement, (each for episodes in own.values() for each in episodes), routing)
-        for key, routed in routes.items():
-            covered = _covered_episodes(own[key], seen)
-            routed.unseen = [each for each in routed.unseen if each not in covered]
-            if not covered.isdisjoint(routed.active):
-                routed.holder = acknowledgement.by
+        _apply_acknowledgement(routes, acknowledgement, routing)
     for handover in history.responsibility.handovers:
-        for key, routed in routes.items():
-            if any(not handover.scope or handover.scope.includes(key, e.condition.service) for e in routed.unseen):
+        for routed in routes.values():
+            if any(_is_handed_over(handover, routed.route.key, each) for each in routed.unseen):
                 routed.handover = handover
+
+
+def _apply_acknowledgement(routes: Mapping[str, RouteAlerts], given: Acknowledgement, routing: Routing) -> None:
+    own = {
+        key: [each for each in routed.episodes if _applies(given, key, each.condition, routing)]
+        for key, routed in routes.items()
+    }
+    seen = _seen_episodes(given, (each for episodes in own.values() for each in episodes), routing)
+    for key, routed in routes.items():
+        covered = _covered_episodes(own[key], seen)
+        routed.unseen = [each for each in routed.unseen if each not in covered]
+        if not covered.isdisjoint(routed.active):
+            routed.holder = given.by
+
+
+def _is_handed_over(handover: Assignment, route: str, episode: Episode) -> bool:
+    """Return whether a handover covers an episode: it has one of its routes, or is one of its alerts.
+
+    Version 0.4 stored no scope for the handover of a whole incident.
+    """
+    scope, was_firing = handover.scope, episode.began <= handover.sequence
+    if scope is None:
+        return was_firing
+    return route in scope.routes or (was_firing and episode.condition.service in scope.services)
 
 
 def _applies(acknowledgement: Acknowledgement, route: str, condition: Condition, routing: Routing) -> bool:
     """Return whether alerts that now follow the route with this key are in the part that was acknowledged."""
     if any(each.includes(route, condition.service) for each in acknowledgement.handed_over):
         return False
-    scope = acknowledgement.scope
-    return scope is None or scope.includes(
-        routing.route_for(condition.criteria, acknowledgement.at).key, condition.service
-    )
+    if acknowledgement.scope is None:
+        return True
+    then = [each.key for each in routing.routes_for(condition.criteria, acknowledgement.at)]
+    return acknowledgement.scope.includes(route if route in then else then[0], condition.service)
 
 
 def _seen_episodes(by: Acknowledgement, episodes: Iterable[Episode], routing: Routing) -> set[Episode]:
@@ -97,7 +120,7 @@ def _seen_episodes(by: Acknowledgement, episodes: Iterable[Episode], routing: Ro
         is_muted = routing.file is not None and not routing.route_for(condition.criteria, by.at).notify
         return not is_muted and not is_silenced(condition, by.silences, by.at)
 
-    firing = {each for each in episodes if each.began <= by.seen < (each.ended or by.seen + 1)}
+    firing = {each for each in episodes if by.saw(each.began, each.condition) and by.seen < (each.ended or inf)}
     return {each for each in firing if is_heard(each.condition)} or firing
 
 
@@ -109,12 +132,12 @@ def _covered_episodes(episodes: Iterable[Episode], seen: set[Episode]) -> set[Ep
     """
     covered: set[Episode] = set()
     until = dict.fromkeys(SEVERITIES, 0.0)
-    for episode in sorted(episodes, key=lambda each: each.began) if seen else ():
+    for episode in sorted(episodes, key=lambda each: (each.began, each not in seen)) if seen else ():
         severity = episode.condition.severity
         if episode in seen or (episode.began <= until[severity] and not episode.was_escalating):
             covered.add(episode)
             for milder in SEVERITIES[SEVERITIES.index(severity) :]:
-                until[milder] = max(until[milder], episode.ended or float("inf"))
+                until[milder] = max(until[milder], episode.ended or inf)
     return covered
 
 

@@ -32,6 +32,7 @@ class Condition(NamedTuple):
     Attributes:
         places: All names of the alerts' environment. Routes are matched against these names.
         silenced_until: Set if a person closed the incident while the alerts were firing.
+        assumes_severity: Whether `severity` is only the default, because the alerts' own is missing or unknown.
     """
 
     name: str
@@ -41,12 +42,16 @@ class Condition(NamedTuple):
     places: tuple[str, ...] = ()
     silenced_until: datetime | None = None
     labels: Labels = Labels()
+    assumes_severity: bool = False
 
     @property
     def criteria(self) -> RouteCriteria:
         """The criteria that routes and silences are matched against."""
         services = (self.service,) if self.service else ()
-        return RouteCriteria(self.severity, services, self.places, self.name, self.labels.values, self.environment)
+        labels = self.labels.values
+        return RouteCriteria(
+            self.severity, services, self.places, self.name, labels, self.environment, self.assumes_severity
+        )
 
 
 class Conditions:
@@ -80,11 +85,20 @@ class Conditions:
         name, service, severity = str(payload["name"]), str(payload["service"]), cast("Severity", payload["severity"])
         places = places_of(environment, namespace, scope)
         condition = Condition(name, service, severity, environment, places, labels=Labels(labels))
+        condition = condition._replace(assumes_severity="assumes_severity" in payload)
         return condition._replace(labels=Labels(labels, self._matched(condition.criteria)))
 
     def _matched(self, alert: RouteCriteria) -> Hashable:
-        holding = (self._holding(label, alert.values(label), alert.is_from_production) for label in self._by_label)
+        holding = (
+            self._holding(label, alert.values(label), alert.exact_values(label), alert.is_from_production)
+            for label in self._by_label
+        )
         return alert.established_services, alert.established_environments, alert.environment_labels, *holding
 
-    def _evaluate(self, label: str, values: tuple[str, ...], is_from_production: bool) -> tuple[bool, ...]:
-        return tuple(each.holds_for(values, is_from_production) for each in self._by_label[label])
+    def _evaluate(
+        self, label: str, values: tuple[str, ...], exact_values: tuple[str, ...], is_from_production: bool
+    ) -> tuple[tuple[bool, bool], ...]:
+        return tuple(
+            (each.holds_for(values, is_from_production), each.holds_exactly_for(exact_values))
+            for each in self._by_label[label]
+        )

@@ -16,7 +16,8 @@ from ...store.manual_changes import append
 from ..delivery.publishing import publish
 from ..routes.routing import Routing
 from .acknowledging import acknowledgement
-from .addressing import Envelope, envelopes, model_envelopes, written
+from .addressing import Envelope, envelopes, model_envelopes, recent_record, with_approvers, written
+from .approvers import approvers_to_ask
 from .due_pages import PagingPlan, page
 from .history import History
 from .responsibility import Assignment
@@ -73,28 +74,58 @@ async def prepare(
     if not paging.is_quiet:
         told = (routing.channels.get(name) for name in (before.channels if before else ()))
         in_pager = any(channel is not None and channel.keeps_incidents for channel in told)
-        update = decide(before, incident, history, paging.active, now, at_once=bool(paging.due), in_pager=in_pager)
+        at_once = bool(paging.due) or paging.uses_fallback
+        update = decide(before, incident, history, paging.active, now, at_once=at_once, in_pager=in_pager)
     if (assignment := _unannounced(history, before)) is not None:
         # The new holder is notified even if nobody else is, for example because the severity is low.
         state = update.known or current_state(None, incident, history, paging.active)
         update = replace(update, known=state.updated({"assigned": assignment.sequence}))
     addressed = envelopes(paging, update, before, history, routing, now, assignment)
-    opinion, notified = history.model_opinion, update.known
-    is_heard = not paging.is_quiet and incident.ended_at is None
-    if opinion and notified and is_heard and notified.phase not in ENDED and opinion.key not in notified.conclusions:
-        addressed += model_envelopes(paging, notified, addressed, routing)
-        update = replace(update, known=notified.updated({"conclusions": (*notified.conclusions, opinion.key)}))
+    update, about_model = _with_conclusion(update, incident, history, paging, addressed, routing)
+    addressed += about_model
     title = await _title(unit, incident, history)
-    deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
-    found = Dispatch(incident, paging, before, _known(update, paging, addressed, routing), title, deadline)
+    notifications: list[Notification] = []
     if addressed:
-        shown = incident.updated({"title": title, "taken_by": paging.holder})
-        found.notifications = await written(unit, shown, addressed, ops, now, opinion)
-    if (known := found.known) and (answered := [n for n in known.repeating if n not in paging.unanswered_channels]):
-        line = "Pushover is asked to stop repeating its page."
-        found.notifications.insert(0, acknowledgement(incident, "Cancellation for Pushover", line, answered, now))
-        found.known = known.updated({"repeating": tuple(name for name in known.repeating if name not in answered)})
+        record = await recent_record(unit, incident.updated({"title": title, "taken_by": paging.holder}))
+        if (notified := update.known) and notified.plan not in (None, before and before.plan):
+            told = {*paging.audience, *(name for each in addressed for name in each.channels)}
+            addressed = with_approvers(
+                addressed, approvers_to_ask(record, paging, routing, told, now), notified.severity
+            )
+        notifications = await written(unit, record, addressed, ops, now, history.model_opinion)
+    deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
+    found = Dispatch(
+        incident, paging, before, _known(update, paging, addressed, routing), title, deadline, notifications
+    )
+    _cancel_repeats(found, now)
     return found
+
+
+def _with_conclusion(
+    update: UpdateDecision,
+    incident: Incident,
+    history: History,
+    paging: PagingPlan,
+    addressed: Sequence[Envelope],
+    routing: Routing,
+) -> tuple[UpdateDecision, list[Envelope]]:
+    """Return the update and the envelopes that report a model's conclusion, if it has not been reported yet."""
+    opinion, notified = history.model_opinion, update.known
+    if opinion is None or notified is None or paging.is_quiet or incident.ended_at is not None:
+        return update, []
+    if notified.phase in ENDED or opinion.key in notified.conclusions:
+        return update, []
+    reported = notified.updated({"conclusions": (*notified.conclusions, opinion.key)})
+    return replace(update, known=reported), model_envelopes(paging, notified, addressed, routing)
+
+
+def _cancel_repeats(found: Dispatch, now: datetime) -> None:
+    """Ask the channels that repeat a page to stop, once it has been answered."""
+    known = found.known
+    if known and (answered := [name for name in known.repeating if name not in found.paging.unanswered_channels]):
+        line = "Pushover is asked to stop repeating its page."
+        found.notifications.insert(0, acknowledgement(found.incident, "Cancellation for Pushover", line, answered, now))
+        found.known = known.updated({"repeating": tuple(name for name in known.repeating if name not in answered)})
 
 
 async def apply(unit: Unit, dispatches: Sequence[Dispatch], now: datetime) -> list[IncidentId]:

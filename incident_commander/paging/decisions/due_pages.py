@@ -1,6 +1,6 @@
 """Decides who should have been paged so far, as a pure function of an incident's events, the routes and the time."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
@@ -19,6 +19,7 @@ from .attention import (
     wakes_somebody,
 )
 from .escalation import ChainProgress, ChannelToPage, walk
+from .fallback import FALLBACK, fallback_chain, unreachable_at
 from .history import Condition, Episode, History
 from .updates import ASKS, ENDED, SETTLES, Change, due_at, phase_in
 
@@ -53,6 +54,8 @@ class PagingPlan:
         paged: The state that the escalations will have after the pages in `due` have been queued.
         holder: The person whose acknowledgement applies, or empty if there is none.
         routes: The routes that have active alerts, by key.
+        all_routes: Those routes, and the routes whose alerts are silenced or snoozed, or have ended recently.
+        muted: The alerts that a route mutes at all hours.
         active: The firing alerts that are neither silenced nor snoozed, most severe first.
         is_quiet: Whether all the incident's alerts are silenced or snoozed. In that case, updates are suppressed too.
         audience: The channels that get updates about the incident.
@@ -60,6 +63,8 @@ class PagingPlan:
         reopens: Whether the incident was closed while its alerts fired, and their silence has ended.
         is_unanswered: Whether someone is or will be notified of an alert that no acknowledgement covers.
         unanswered_channels: The channels that have been paged for such alerts.
+        uses_fallback: Whether the fallback is being paged, because a route has reached nobody.
+        starts_fallback: Whether that begins now.
         look_again_at: The next time at which this incident's paging state may change. It does not take routes' hours,
             shifts or silences into account, because these change for all incidents at once.
     """
@@ -68,6 +73,8 @@ class PagingPlan:
     holder: str
     due: list[DuePage] = field(default_factory=list)
     routes: dict[str, RouteAlerts] = field(default_factory=dict)
+    all_routes: dict[str, RouteAlerts] = field(default_factory=dict)
+    muted: set[Episode] = field(default_factory=set)
     active: list[Episode] = field(default_factory=list)
     is_quiet: bool = False
     audience: list[str] = field(default_factory=list)
@@ -75,6 +82,8 @@ class PagingPlan:
     reopens: bool = False
     is_unanswered: bool = False
     unanswered_channels: set[str] = field(default_factory=set)
+    uses_fallback: bool = False
+    starts_fallback: bool = False
     look_again_at: datetime | None = None
 
     def wait_until(self, deadline: datetime | None) -> None:
@@ -105,24 +114,21 @@ def page(
     before = (known.paged if known else None) or IncidentEscalations()
     found = PagingPlan(before, incident.taken_by)
     routes, quiet = _routed(incident, history, routing, silences, now, found) if incident.ended_at is None else ({}, ())
-    escalations = {
-        key: followed
-        for key, each in before.escalations.items()
-        if key not in quiet and (followed := _followed(each, routes.get(key), now))
-    }
+    escalations = _followed_escalations(before, routes, quiet, now)
     for key, routed in sorted(routes.items(), key=lambda item: rank(item[1].lead)):
-        chain = routing.chain(routed.route, now, routed.lead.condition.severity)
-        if routed.handover is not None:
-            chain = routing.handed_over(chain, routed.handover.to, routed.handover.by)
+        chain = _chain_of(routed, routing, now)
         found.wait_until(chain.waits_until)
         if routed.unseen and routed.lead.condition.severity != "low":
             found.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
-        running = escalations.pop(key, None)
+        running, fallback = escalations.pop(key, None), escalations.pop(FALLBACK + key, None)
         if known is not None and known.paged is None and known.phase not in ENDED:
             running = _inherited(known, chain, routing.always, history, now)
-        if escalation := _escalate(found, incident, history, routed, chain, routing.always, running, now):
-            escalations[key] = escalation
-            found.unanswered_channels.update(escalation.channels if routed.unseen else ())
+        escalation = _escalate(found, incident, history, routed, chain, routing.always, running, now)
+        if escalation is not None or _later_start(incident, history, routed, chain, now) is None:
+            fallback = _fall_back(found, history, routed, routing, chain, escalation, fallback, now)
+        started = {key: escalation, FALLBACK + key: fallback}
+        escalations |= {name: each for name, each in started.items() if each is not None}
+    found.unanswered_channels = _unanswered_channels(escalations, routes)
     if escalations != before.escalations or (known is not None and known.paged is None):
         found.paged = IncidentEscalations(sequence=history.sequence, escalations=escalations)
     if routes:
@@ -137,6 +143,18 @@ def page(
     return found
 
 
+def _chain_of(routed: RouteAlerts, routing: Routing, now: datetime) -> Chain:
+    chain = routing.chain(routed.route, now, "medium" if routed.may_wait else "critical")
+    return routing.handed_over(chain, routed.handover.to, routed.handover.by) if routed.handover else chain
+
+
+def _unanswered_channels(escalations: Mapping[str, Escalation], routes: Mapping[str, RouteAlerts]) -> set[str]:
+    unanswered = {key for key, each in routes.items() if each.unseen}
+    return {
+        name for key, each in escalations.items() if key.removeprefix(FALLBACK) in unanswered for name in each.channels
+    }
+
+
 def _routed(
     incident: Incident,
     history: History,
@@ -146,24 +164,46 @@ def _routed(
     found: PagingPlan,
 ) -> tuple[dict[str, RouteAlerts], set[str]]:
     """Return the routes with active alerts, by key, and the keys of the fully silenced or snoozed routes."""
-    routes: dict[str, RouteAlerts] = {}
-    for episode in sorted((*history.firing.values(), *history.ended), key=rank):
-        route = routing.route_for(episode.condition.criteria, now)
-        routed = routes.setdefault(route.key, RouteAlerts(route))
-        routed.episodes.append(episode)
-        if episode.ended is None and not is_silenced(episode.condition, silences, now):
-            routed.active.append(episode)
-        elif (until := episode.condition.silenced_until) and until > now:
+    _sort_by_route(found, history, routing, silences, now)
+    routes = found.all_routes
+    for episode in (*history.firing.values(), *history.ended):
+        if (until := episode.condition.silenced_until) and until > now:
             found.wait_until(until)
     if incident.snoozed_until is not None and incident.snoozed_until > now:
         found.wait_until(incident.snoozed_until)
         apply_snooze(routes, history, routing, now)
         found.ends_snooze = any(each.active and wakes_somebody(each) for each in routes.values())
     apply_responsibility(routes, history, routing)
-    found.active = sorted((each for routed in routes.values() for each in routed.active), key=rank)
+    found.active = sorted(dict.fromkeys(each for routed in routes.values() for each in routed.active), key=rank)
     found.is_quiet = bool(history.firing) and not found.active
     quiet = {key for key, each in routes.items() if not each.active and any(e.ended is None for e in each.episodes)}
     return {key: each for key, each in routes.items() if each.active}, quiet
+
+
+def _sort_by_route(
+    found: PagingPlan, history: History, routing: Routing, silences: Sequence[Silence], now: datetime
+) -> None:
+    for episode in sorted((*history.firing.values(), *history.ended), key=rank):
+        is_active = episode.ended is None and not is_silenced(episode.condition, silences, now)
+        for route in routing.routes_for(episode.condition.criteria, now):
+            routed = found.all_routes.setdefault(route.key, RouteAlerts(route))
+            routed.episodes.append(episode)
+            if is_active:
+                routed.active.append(episode)
+            if routing.file is not None and route.always_mutes:
+                found.muted.add(episode)
+
+
+def _followed_escalations(
+    before: IncidentEscalations, routes: Mapping[str, RouteAlerts], quiet: Collection[str], now: datetime
+) -> dict[str, Escalation]:
+    """Return the escalations that have not ended. Those of the routes in `quiet` have."""
+    followed = {
+        key: _followed(each, routes.get(key.removeprefix(FALLBACK)), now)
+        for key, each in before.escalations.items()
+        if key.removeprefix(FALLBACK) not in quiet
+    }
+    return {key: each for key, each in followed.items() if each is not None}
 
 
 def _followed(escalation: Escalation, routed: RouteAlerts | None, now: datetime) -> Escalation | None:
@@ -197,9 +237,7 @@ def _escalate(
     severity = routed.lead.condition.severity
     if severity == "low":
         return running
-    attended = max(
-        history.responsibility.attended_until(routed.route.key), routed.handover.sequence if routed.handover else 0
-    )
+    attended = _attended_until(history, routed)
     change = _reason_to_start(routed, running, attended)
     if running is not None and change is None:
         escalation = running
@@ -220,11 +258,54 @@ def _escalate(
         )
     owed, next_at = _channels_to_page(incident, history, routed, chain, always, escalation, now)
     found.wait_until(next_at)
-    escalation = _queue(found, escalation, owed, routed, len(chain.steps), change or "new")
+    escalation = _queue(
+        found, routed.route.key, escalation, owed, routed.lead.condition, len(chain.steps), change or "new"
+    )
     paged = {each.channel for each in escalation.pages}
     found.audience += first_channels(chain.steps[0])
     found.audience += (name for step in chain.steps[1:] for name in first_channels(step) if name in paged)
     return escalation if escalation.pages else None
+
+
+def _attended_until(history: History, routed: RouteAlerts) -> int:
+    """Return the sequence number of the last event at which somebody acknowledged, closed or handed over a route."""
+    handed_over = routed.handover.sequence if routed.handover else 0
+    return max(history.responsibility.attended_until(routed.route.key), handed_over)
+
+
+def _fall_back(
+    found: PagingPlan,
+    history: History,
+    routed: RouteAlerts,
+    routing: Routing,
+    chain: Chain,
+    escalation: Escalation | None,
+    running: Escalation | None,
+    now: datetime,
+) -> Escalation | None:
+    """Add the due pages of a route's fallback to `found`. Return its escalation, or None if it is not needed.
+
+    Once the fallback has started, it goes on until somebody acknowledges, even if the route's own channels recover.
+    """
+    severity, attended = routed.lead.condition.severity, _attended_until(history, routed)
+    if not routed.unseen or severity not in URGENT or (routed.route.mutes and routed.handover is None):
+        return None
+    if running is None or running.sequence <= attended:
+        starts_at = unreachable_at(routing, routed.route, chain, escalation.pages if escalation else (), now)
+        if starts_at is None or starts_at > now:
+            found.wait_until(starts_at)
+            return None
+        sequence = max(history.sequence, attended + 1)
+        running = Escalation(started_at=now, sequence=sequence, severity=severity, alerts=(_identity(routed.lead),))
+        found.starts_fallback = True
+    found.uses_fallback = True
+    fallback = fallback_chain(routing, chain, routed.lead.condition.criteria, now)
+    walked = walk(fallback, running.pages, now, urgent=True)
+    found.wait_until(walked.next_at)
+    key, steps = FALLBACK + routed.route.key, len(fallback.steps)
+    running = _queue(found, key, running, walked.owed, routed.lead.condition, steps, "unreachable")
+    found.audience += (name for step in fallback.steps for name in first_channels(step) if name in running.channels)
+    return running
 
 
 def _channels_to_page(
@@ -278,9 +359,10 @@ def _later_start(
 
 def _queue(
     found: PagingPlan,
+    key: str,
     escalation: Escalation,
     owed: Sequence[ChannelToPage],
-    routed: RouteAlerts,
+    condition: Condition,
     steps: int,
     change: Change,
 ) -> Escalation:
@@ -291,9 +373,9 @@ def _queue(
     wanted, walked = {(each.step, each.channel) for each in owed}, {each.step for each in owed}
     kept = [each for each in escalation.pages if each.step not in walked or (each.step, each.channel) in wanted]
     for each in new:
-        of = EscalationStep(route=routed.route.key, started_at=escalation.started_at, step=each.step)
-        why = "untaken" if each.step or each.contact else change
-        found.due.append(DuePage(of, each.channel, why, routed.lead.condition, round=each.step // steps))
+        of = EscalationStep(route=key, started_at=escalation.started_at, step=each.step)
+        why = "untaken" if (each.step or each.contact) and change != "unreachable" else change
+        found.due.append(DuePage(of, each.channel, why, condition, round=each.step // steps))
     pages = (*kept, *(QueuedPage(step=each.step, channel=each.channel) for each in new))
     current = max((each.step for each in pages), default=0) // steps
     pages = tuple(each for each in pages if each.step // steps == current)
@@ -316,7 +398,9 @@ def _without_alerts(
     is_snoozed = incident.snoozed_until is not None and incident.snoozed_until > now
     found.is_quiet = incident.ended_at is None and (is_snoozed or (bool(history.last_firing) and not heard))
     found.wait_until(incident.snoozed_until if is_snoozed else None)
-    chains = (routing.chain(routing.route_for(each.criteria, now), now, each.severity) for each in heard)
+    chains = (
+        routing.chain(route, now, each.severity) for each in heard for route in routing.routes_for(each.criteria, now)
+    )
     found.audience += dict.fromkeys(name for chain in chains for name in first_channels(chain.steps[0]))
 
 

@@ -1,6 +1,6 @@
 """Explains who would be paged for an alert, by simulating the paging of an alert that nobody acknowledges."""
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
@@ -16,7 +16,7 @@ from ..delivery.attempts import with_result
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
 from ..silenced import covers
-from .due_pages import DuePage, page
+from .due_pages import DuePage, PagingPlan, page
 from .history import Condition, History
 
 HORIZON = timedelta(days=8)
@@ -27,7 +27,7 @@ _INCIDENT = IncidentId("explained")
 
 @dataclass(slots=True)
 class Period:
-    """A period during which one route applies to the alert, and the pages sent in that period.
+    """A period during which the same routes apply to the alert, and the pages sent in that period.
 
     Attributes:
         silence: The silence that matches the alert, or None if none does.
@@ -36,11 +36,16 @@ class Period:
     """
 
     began_at: datetime
-    route: Route
+    routes: tuple[Route, ...]
     silence: Silence | None
     waits_until: datetime | None = None
     pages: list[tuple[datetime, DuePage]] = field(default_factory=list)
     repeats_at: datetime | None = None
+
+    @property
+    def route(self) -> Route:
+        """The first of the routes."""
+        return self.routes[0]
 
 
 def explain(
@@ -56,32 +61,45 @@ def explain(
     periods: list[Period] = []
     now = began_at
 
-    def conditions(at: datetime) -> tuple[Route, Silence | None, Hashable]:
+    def conditions(at: datetime) -> tuple[tuple[Route, ...], Silence | None, Hashable]:
         own = (each for each in silences if each.holds(at) and not each.incident and covers(each, condition.criteria))
-        return routing.route_for(condition.criteria, at), next(own, None), routing.state_at(at)
+        return routing.routes_for(condition.criteria, at), next(own, None), routing.state_at(at)
 
     while now < began_at + HORIZON:
-        route, silence, _ = current = conditions(now)
-        if not periods or periods[-1].route is not route or periods[-1].silence != silence:
-            periods.append(Period(now, route, silence, routing.chain(route, now, alert.severity).waits_until))
+        routes, silence, _ = conditions(now)
+        if not periods or (periods[-1].routes, periods[-1].silence) != (routes, silence):
+            periods.append(Period(now, routes, silence, _waits_until(routing, routes[0], condition, now)))
         paging = page(incident, history, known, routing, [silence] if silence else [], now)
         if any(due.round for due in paging.due):
             periods[-1].repeats_at = now
             break
-        known = known.updated({"paged": paging.paged})
-        for due in paging.due:
-            periods[-1].pages.append((now, due))
-            known = with_result(
-                known, Delivery(channel=due.channel, next_at=now, pages=(due.page,)), now, delivered=True
-            )
+        periods[-1].pages += ((now, due) for due in paging.due)
+        known = _delivered(known, paging, now)
         if paging.due:
             continue
         if paging.look_again_at is None and any(due.channel not in routing.always for _, due in periods[-1].pages):
             break
-        until = paging.look_again_at or began_at + HORIZON
-        while now < until and conditions(now) == current:
-            now = min(until, now.replace(second=0, microsecond=0) + _MINUTE)
+        now = _next_change(conditions, now, paging.look_again_at or began_at + HORIZON)
     return condition, periods
+
+
+def _waits_until(routing: Routing, route: Route, condition: Condition, now: datetime) -> datetime | None:
+    return None if condition.assumes_severity else routing.chain(route, now, condition.severity).waits_until
+
+
+def _delivered(known: NotifiedState, paging: PagingPlan, now: datetime) -> NotifiedState:
+    known = known.updated({"paged": paging.paged})
+    for due in paging.due:
+        known = with_result(known, Delivery(channel=due.channel, next_at=now, pages=(due.page,)), now, delivered=True)
+    return known
+
+
+def _next_change(conditions: Callable[[datetime], object], now: datetime, until: datetime) -> datetime:
+    """Return the first minute in which the conditions differ from those at `now`, but at most `until`."""
+    current = conditions(now)
+    while now < until and conditions(now) == current:
+        now = min(until, now.replace(second=0, microsecond=0) + _MINUTE)
+    return now
 
 
 def _opened(alert: Alert, now: datetime) -> tuple[Incident, History]:

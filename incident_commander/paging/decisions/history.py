@@ -2,7 +2,7 @@
 them.
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import cast
 
@@ -99,6 +99,11 @@ class History:
         return len(self._alerts) > 1
 
     @property
+    def all_conditions(self) -> set[Condition]:
+        """The conditions of all alerts that the incident has had, whether or not they are firing."""
+        return {condition for _, condition in self._alerts.values()}
+
+    @property
     def model_opinion(self) -> ModelOpinion | None:
         """The model's current conclusion, as in `IncidentRecord.model_opinion`."""
         found = self._investigation
@@ -125,9 +130,7 @@ class History:
             case "incident.released" if fact.actor != PAGER:
                 self.responsibility.release(fact.actor)
             case "incident.handed_over":
-                self.responsibility.hand_over(
-                    Assignment(str(payload["to"]), fact.actor, fact.sequence, True, _scope(fact))
-                )
+                self.responsibility.hand_over(_handover(fact))
             case "incident.edited" if payload["field"] == "severity":
                 self._rated(cast("Severity", payload["to"]), fact)
             case "incident.snoozed":
@@ -155,7 +158,7 @@ class History:
         if episode is None or fingerprint not in episode.alerts or is_worse(severity, own):
             condition = condition._replace(silenced_until=None)
         if severity != own:
-            condition = condition._replace(severity=severity)
+            condition = condition._replace(severity=severity, assumes_severity="assumes_severity" in payload)
         if cast("JsonObject", payload.get("alert") or {}).get("status", "firing") == "firing":
             self._fire(fingerprint, condition, fact)
         self._alerts[fingerprint] = severity, condition
@@ -185,29 +188,40 @@ class History:
             if self.responsibility.acknowledgements:
                 self.ended.append(episode)
 
-    def _change_firing(self, fact: Fact, **changes: Severity | datetime | None) -> None:
+    def _change_firing(self, fact: Fact, **changes: Severity | datetime | bool | None) -> None:
         for episode in tuple(self.firing.values()):
             changed = episode.condition._replace(**changes)  # type: ignore[arg-type]
             for fingerprint in tuple(episode.alerts):
                 self._fire(fingerprint, changed, fact)
                 self._alerts[fingerprint] = self._alerts[fingerprint][0], changed
 
-    def _acknowledge(self, by: str, fact: Fact, silences: tuple[Silence, ...] = (), scope: Scope | None = None) -> None:
+    def _acknowledge(self, by: str, fact: Fact, scope: Scope | None = None) -> None:
         seen = cast("int", fact.payload.get("seen", fact.sequence))
-        self.responsibility.acknowledge(Acknowledgement(by, seen, fact.at, (*silences, *silences_in(fact)), scope))
+        self._add_acknowledgement(Acknowledgement(by, seen, fact.at, silences_in(fact), scope))
+
+    def _add_acknowledgement(self, acknowledgement: Acknowledgement) -> None:
+        self.responsibility.acknowledge(acknowledgement)
         oldest = min(each.seen for each in self.responsibility.acknowledgements)
         self.ended = [each for each in self.ended if (each.ended or 0) > oldest]
 
     def _rated(self, severity: Severity, fact: Fact) -> None:
         """Apply a manually set severity to all current alerts.
 
-        If the person who set the severity had acknowledged the incident, their acknowledgement remains valid.
+        If the person who set the severity had acknowledged the incident, their acknowledgement remains valid. It is not
+        extended to the alerts that have begun since.
         """
-        self._change_firing(fact, severity=severity)
-        self._alerts = {key: (own, each._replace(severity=severity)) for key, (own, each) in self._alerts.items()}
+
+        def rated(condition: Condition) -> Condition:
+            return condition._replace(severity=severity, assumes_severity=False)
+
+        before = tuple(self.firing.values())
+        self._change_firing(fact, severity=severity, assumes_severity=False)
+        self._alerts = {key: (own, rated(each)) for key, (own, each) in self._alerts.items()}
         for each in self.responsibility.acknowledgements:
             if each.by == fact.actor and not each.handed_over:
-                self._acknowledge(fact.actor, fact, each.silences, each.scope)
+                unseen = {rated(one.condition) for one in before if not each.saw(one.began, one.condition)}
+                unseen -= {rated(one.condition) for one in before if each.saw(one.began, one.condition)}
+                self._add_acknowledgement(replace(each, seen=fact.sequence, at=fact.at, unseen=frozenset(unseen)))
 
     def _status_changed(self, fact: Fact) -> None:
         before, status, code = fact.payload.get("from"), fact.payload["to"], coded_reason(fact.kind, fact.payload).code
@@ -247,5 +261,11 @@ def silences_in(fact: Fact) -> tuple[Silence, ...]:
     return tuple(map(Silence.model_validate, cast("list[JsonObject]", fact.payload.get("silences", []))))
 
 
-def _scope(fact: Fact) -> Scope | None:
-    return Scope.model_validate(fact.payload["scope"]) if "scope" in fact.payload else None
+def _handover(fact: Fact) -> Assignment:
+    part = _scope(fact)
+    to, covered = str(fact.payload["to"]), part or _scope(fact, "teams")
+    return Assignment(to, fact.actor, fact.sequence, is_handover=True, scope=covered, is_whole=part is None)
+
+
+def _scope(fact: Fact, key: str = "scope") -> Scope | None:
+    return Scope.model_validate(fact.payload[key]) if key in fact.payload else None

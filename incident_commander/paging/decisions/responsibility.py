@@ -5,6 +5,7 @@ from datetime import datetime
 
 from ...domain.base import Value
 from ...domain.manual import Silence
+from .conditions import Condition
 
 
 class Scope(Value):
@@ -22,9 +23,11 @@ class Scope(Value):
         """Return whether the alerts of a service that follow the route with this key belong to this part."""
         return route in self.routes or service in self.services
 
-    def overlaps(self, other: "Scope") -> bool:
-        """Return whether the two parts have a route or a service in common."""
-        return bool({*self.routes} & {*other.routes} or {*self.services} & {*other.services})
+    def without(self, other: "Scope") -> "Scope | None":
+        """Return what is left of this part without the other one, or None if nothing is left."""
+        routes = tuple(each for each in self.routes if each not in other.routes)
+        services = tuple(each for each in self.services if each not in other.services)
+        return Scope(routes=routes, services=services) if routes or services else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +39,8 @@ class Acknowledgement:
         silences: The silences that were active at the time.
         scope: The part of the incident that was acknowledged, or None for all of it.
         handed_over: The parts that have since been handed over, to which the acknowledgement no longer applies.
+        unseen: The conditions that began before `seen` but were not acknowledged, because the acknowledgement was only
+            renewed by a change of severity.
     """
 
     by: str
@@ -44,6 +49,11 @@ class Acknowledgement:
     silences: tuple[Silence, ...] = ()
     scope: Scope | None = None
     handed_over: tuple[Scope, ...] = ()
+    unseen: frozenset[Condition] = frozenset()
+
+    def saw(self, began: int, condition: Condition) -> bool:
+        """Return whether the person knew of alerts that began to fire at the event with this sequence number."""
+        return began <= self.seen and condition not in self.unseen
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +63,7 @@ class Assignment:
     Attributes:
         sequence: The sequence number of the event.
         is_handover: Whether the new holder still has to acknowledge. If not, it was acknowledged in their name.
+        is_whole: Whether the whole incident was handed over. `scope` then has the teams that it had at that time.
     """
 
     to: str
@@ -60,6 +71,19 @@ class Assignment:
     sequence: int
     is_handover: bool
     scope: Scope | None = None
+    is_whole: bool = False
+
+    @property
+    def given_up(self) -> Scope | None:
+        """The part for which earlier acknowledgements and handovers end, or None if they all do."""
+        return None if self.is_whole else self.scope
+
+    def without(self, acknowledged: Scope) -> "Assignment | None":
+        """Return the handover of what has not been acknowledged, or None if nothing is left."""
+        if self.scope is None:
+            return self
+        left = self.scope.without(acknowledged)
+        return replace(self, scope=left) if left else None
 
 
 @dataclass(slots=True)
@@ -89,12 +113,12 @@ class Responsibility:
         replaced = [each for each in self.acknowledgements if scope in (None, each.scope)]
         new = replace(new, seen=max([new.seen, *(each.seen for each in replaced if each.scope == scope)]))
         self.acknowledgements = [*(each for each in self.acknowledgements if each not in replaced), new]
-        self.handovers = [each for each in self.handovers if scope and not (each.scope and each.scope.overlaps(scope))]
+        self.handovers = [left for each in self.handovers if scope and (left := each.without(scope))]
         self.attended |= dict.fromkeys(scope.routes if scope else (None,), new.seen)
 
     def hand_over(self, handover: Assignment) -> None:
         """Add a handover, which cancels the acknowledgements for its part of the incident."""
-        scope = handover.scope
+        scope = handover.given_up
         self.acknowledgements = [
             replace(each, handed_over=(*each.handed_over, scope))
             for each in self.acknowledgements
@@ -106,7 +130,7 @@ class Responsibility:
     def release(self, person: str) -> None:
         """Withdraw what a person has acknowledged or handed over for their team. If there is none, withdraw all."""
         own = [each.scope for each in self.acknowledgements if each.by == person]
-        own += (each.scope for each in self.handovers if each.by == person)
+        own += (each.given_up for each in self.handovers if each.by == person)
         if not own or None in own:
             self.end()
             self.attended.clear()

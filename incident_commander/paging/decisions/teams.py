@@ -1,6 +1,6 @@
 """Determines which part of an incident a person acknowledges or hands over when several teams are being paged."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
 from ...domain.base import IncidentId
@@ -8,9 +8,13 @@ from ...store import Database
 from ..routes.routing import Routing
 from .attention import RouteAlerts, wakes_somebody
 from .due_pages import PagingPlan
+from .fallback import FALLBACK
 from .histories import standing
-from .history import Episode
+from .history import Condition, Episode
 from .responsibility import Scope
+
+_Part = set[tuple[str, Episode]]
+"""Alerts, each with the key of a route that it takes. An alert that takes two routes escalates twice."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +53,18 @@ class Responder:
         """Return the responder for a person, who may or may not be in the routes file."""
         return cls(name, routing.channels_of(name), services)
 
+    @classmethod
+    def recognised(cls, routing: Routing, name: str, *aliases: str) -> "Responder":
+        """Return the responder for a person who has not signed in. If they have an account, its role applies."""
+        names = aliases or (name,)
+        account = routing.directory.account_of(*names)
+        return cls(name, routing.channels_of(*names), account.rights.within("respond") if account else None)
+
+    def has_role_for(self, condition: Condition) -> bool:
+        """Return whether the responder's role covers the service of these alerts."""
+        services = self.services
+        return services is None or any(name.lower() in services for name in condition.criteria.established_services)
+
 
 async def share_of(database: Database, routing: Routing, incident_id: IncidentId, responder: Responder) -> Share:
     """Return a responder's part of an incident. Raises UnknownIncident."""
@@ -63,24 +79,76 @@ def share_in(plan: PagingPlan, responder: Responder) -> Share:
     their role covers.
     """
     teams = {key: each for key, each in plan.routes.items() if _notifies(each)}
-    alerts = {episode for each in teams.values() for episode in each.active}
-    if chains := _own_chains(plan, teams, responder):
-        own = {episode for each in chains for episode in each.active}
-    else:
-        own = {episode for episode in alerts if _is_in_role(episode, responder.services)}
-    if own == alerts:
+    alerts = _active(teams.values()) or _firing(plan)
+    chains = own_chains(plan, responder) & teams.keys()
+    own = {(key, each) for key, each in alerts if (key in chains if chains else responder.has_role_for(each.condition))}
+    if own == alerts and not foreign_alerts(plan, responder):
         return Share(holder=plan.holder)
-    routes = [key for key, each in teams.items() if own.issuperset(each.active)]
-    services = {each.condition.service for each in own} - {"", *(each.condition.service for each in alerts - own)}
-    paging = [each for each in teams.values() if wakes_somebody(each) and not own.issuperset(each.unseen)]
+    paging = [each for key, each in teams.items() if wakes_somebody(each) and not own >= _on(key, each.unseen)]
     holders = {
-        "" if own.intersection(each.unseen) else each.holder for each in teams.values() if own.intersection(each.active)
+        "" if own & _on(key, each.unseen) else each.holder for key, each in teams.items() if own & _active([each])
     }
     return Share(
-        Scope(routes=tuple(sorted(routes)), services=tuple(sorted(services))),
+        _scope(plan, own, alerts),
         tuple(dict.fromkeys(name for each in paging for name in _first_names(each))),
         holders.pop() if len(holders) == 1 else "",
     )
+
+
+def scope_of_all(plan: PagingPlan) -> Scope:
+    """Return the routes and services that the whole incident has now.
+
+    Silenced, muted and low-severity alerts are included only if the incident has no others.
+    """
+    alerts = _active(filter(_notifies, plan.routes.values())) or _active(plan.routes.values()) or _firing(plan)
+    return _scope(plan, alerts, alerts)
+
+
+def own_chains(plan: PagingPlan, responder: Responder) -> set[str]:
+    """Return the keys of the routes that have paged a person, or that the person has acknowledged."""
+    channels = set(responder.channels)
+    paged = (key for key, each in plan.paged.escalations.items() if not channels.isdisjoint(each.channels))
+    held = (key for key, each in plan.routes.items() if channels and each.holder == responder.name and not each.unseen)
+    return {*(key.removeprefix(FALLBACK) for key in paged), *held}
+
+
+def foreign_alerts(plan: PagingPlan, responder: Responder) -> _Part:
+    """Return the firing alerts that are neither in the responder's role nor on a chain that has paged them.
+
+    Silenced and snoozed alerts are included, because they will page again. Low-severity alerts never do,
+    and neither do those that are muted at all hours.
+    """
+    chains = own_chains(plan, responder)
+    return {
+        (key, each)
+        for key, each in _firing(plan)
+        if key not in chains and each.condition.severity != "low" and not responder.has_role_for(each.condition)
+        if each not in plan.muted
+    }
+
+
+def _scope(plan: PagingPlan, own: _Part, alerts: _Part) -> Scope:
+    """Return the routes and the services that have none of the `alerts` except for those in `own`.
+
+    A service that has a silenced alert on another route is left out too.
+    """
+    own_routes, others = {key for key, _ in own}, alerts - own
+    elsewhere = {(key, each) for key, each in _firing(plan) if key not in own_routes}
+    shared = {"", *(each.condition.service for _, each in others | elsewhere)}
+    routes, services = own_routes - {key for key, _ in others}, {each.condition.service for _, each in own} - shared
+    return Scope(routes=tuple(sorted(routes)), services=tuple(sorted(services)))
+
+
+def _on(key: str, episodes: Iterable[Episode]) -> _Part:
+    return {(key, each) for each in episodes}
+
+
+def _active(routes: Iterable[RouteAlerts]) -> _Part:
+    return {(routed.route.key, each) for routed in routes for each in routed.active}
+
+
+def _firing(plan: PagingPlan) -> _Part:
+    return {(key, each) for key, routed in plan.all_routes.items() for each in routed.episodes if each.ended is None}
 
 
 def _first_names(routed: RouteAlerts) -> tuple[str, ...]:
@@ -89,18 +157,3 @@ def _first_names(routed: RouteAlerts) -> tuple[str, ...]:
 
 def _notifies(routed: RouteAlerts) -> bool:
     return (not routed.route.mutes or routed.handover is not None) and routed.lead.condition.severity != "low"
-
-
-def _own_chains(plan: PagingPlan, teams: dict[str, RouteAlerts], responder: Responder) -> list[RouteAlerts]:
-    """Return the routes that have paged a person, or that the person has acknowledged."""
-    channels, escalations = set(responder.channels), plan.paged.escalations
-    return [
-        each
-        for key, each in teams.items()
-        if (key in escalations and not channels.isdisjoint(escalations[key].channels))
-        or (channels and each.holder == responder.name and not each.unseen)
-    ]
-
-
-def _is_in_role(episode: Episode, services: Collection[str] | None) -> bool:
-    return services is None or any(name.lower() in services for name in episode.condition.criteria.established_services)

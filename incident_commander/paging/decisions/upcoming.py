@@ -35,12 +35,12 @@ async def upcoming_page(
         incident, history, known, silences, _ = await paging_inputs(unit, routing, incident_id, now)
     if known is None:
         return None
+    everybody = (*routing.named.values(), *routing.directory.unlisted.values())
+    recipients = [each for each in everybody if each.name not in besides]
     for _ in range(MOST_STEPS):
         plan = page(incident, history, known, routing, silences, now)
         due = {each.channel for each in plan.due}
-        paged = (
-            name for name, each in routing.named.items() if name not in besides and due.intersection(each.channels)
-        )
+        paged = (each.name for each in recipients if due.intersection(each.channels))
         if names := tuple(paged):
             return UpcomingPage(names, now)
         known = known.updated({"paged": plan.paged})

@@ -14,6 +14,7 @@ from ...store import Database, Unit, is_unavailable
 from ..routes.routing import Routing
 from .acknowledging import queue_acknowledgement
 from .dispatch import Dispatch, apply, prepare
+from .emergency import Emergency
 from .histories import Histories
 
 PAUSE_SECONDS = 0.1
@@ -66,6 +67,7 @@ class Watcher:
     def _reset(self) -> None:
         self.failing: set[IncidentId] = set()
         self._histories = Histories(self._routing)
+        self._emergency = Emergency(self._routing, self._page)
         self._severities: dict[IncidentId, Severity] = {}
         self._waiting: dict[IncidentId, datetime] = {}
         self._deadlines: dict[IncidentId, datetime] = {}
@@ -185,6 +187,7 @@ class Watcher:
                 continue
             self.failing.discard(incident.id)
             dispatches.append(found)
+            self._emergency.observe(found)
             self._severities[incident.id] = (
                 found.paging.active[0].condition.severity if found.paging.active else "medium"
             )
@@ -194,6 +197,7 @@ class Watcher:
                 settled.add(incident.id)
         for incident_id in settled:
             self._histories.forget(incident_id)
+            self._emergency.forget(incident_id)
             self._severities.pop(incident_id, None)
         return dispatches
 
@@ -206,6 +210,8 @@ class Watcher:
                 urgent=any(self._is_urgent(each.incident.id) for each in dispatches)
             ) as unit:
                 outdated = await apply(unit, dispatches, now)
+                stored = [each for each in dispatches if each.incident.id not in outdated]
+                announced = await self._emergency.announce(unit, stored, now)
         except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
             if len(dispatches) == 1 or is_unavailable(error):
                 for each in dispatches:
@@ -215,7 +221,8 @@ class Watcher:
                     await self._apply([each], now)
             return
         self._mark(outdated, now)
-        if any(each.notifications for each in dispatches):
+        self._emergency.began(stored)
+        if announced or any(each.notifications for each in dispatches):
             self._queued()
 
     def _failed(self, incident_id: IncidentId, error: Exception, now: datetime) -> None:

@@ -1,10 +1,12 @@
 """Records a sent message on its incident's timeline."""
 
 import secrets
+from collections.abc import Sequence
 from datetime import datetime
 
-from ...domain.event import NewEvent, Update
-from ...domain.notification import Notification
+from ...domain.alert import URGENT, Severity
+from ...domain.event import INSTALLATION, NewEvent, Update
+from ...domain.notification import Delivery, Notification
 from ...store import Unit
 
 EVERY_ROUND_UNTIL = 6
@@ -35,4 +37,21 @@ def publish(unit: Unit, notification: Notification, now: datetime, failures: tup
             occurred_at=now,
             payload=update.model_dump(mode="json"),
         )
+    )
+
+
+def of_installation(
+    subject: str, body: str, severity: Severity, channels: Sequence[str], now: datetime
+) -> Notification:
+    """Return a message that belongs to no incident, and so has no acknowledgement link."""
+    return Notification(
+        incident_id=INSTALLATION,
+        audience="on_call",
+        severity=severity,
+        urgent=severity in URGENT,
+        subject=subject,
+        body=body,
+        line=body,
+        created_at=now,
+        deliveries=tuple(Delivery(channel=channel, next_at=now) for channel in channels),
     )

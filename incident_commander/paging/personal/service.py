@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import datetime
@@ -11,11 +11,14 @@ from typing import TypeVar
 from urllib.parse import urlsplit
 
 from ...access.accounts import record
+from ...access.identity import accounts_of
 from ...domain.event import PAGER
 from ...domain.settings import Settings
 from ...store import Database, Unit
+from ...store.accounts import Account as StoredAccount
 from ..channels import BadChannel, Channel, Message
 from ..channels.web_push import PushChannel, PushKey, PushSender, Subscription
+from ..routes.directory import Account
 from ..routes.routing import Routing
 from ..service import Notifications
 from ..trial import SUBJECT, count_test
@@ -46,6 +49,7 @@ class PersonalChannels:
     ) -> None:
         self._removes_expired = removes_expired
         self._database, self._routing, self._settings = database, routing, settings
+        self._accounts = accounts_of(settings, database)
         self._loading = asyncio.Lock()
         self._version: object = ({}, None)
         self._entries: dict[str, tuple[Entry, ...]] = {}
@@ -56,14 +60,29 @@ class PersonalChannels:
 
     async def load(self) -> None:
         """Apply the changes that any worker has stored. Every worker calls this regularly."""
-        async with self._loading, self._database.read(urgent=True) as unit:
+        async with self._loading:
+            accounts = await self._read()
+            await self._routing.replace_accounts([self._for_paging(each) for each in accounts if not each.revoked])
+
+    async def _read(self) -> Sequence[StoredAccount]:
+        """Read the channels and templates if they have changed, and return the accounts."""
+        async with self._database.read(urgent=True) as unit:
             stored = Stored(self._database, unit)
-            if (version := await stored.version()) == self._version:
-                return
-            loaded = await stored.all_entries(), await stored.templates(), await stored.key()
-            self._entries, self.templates, self._key = loaded
-            self._routing.replace_personal(self._channels)
-            self._version, self.unreadable = version, stored.unreadable
+            if (version := await stored.version()) != self._version:
+                loaded = await stored.all_entries(), await stored.templates(), await stored.key()
+                self._entries, self.templates, self._key = loaded
+                self._version, self.unreadable = version, stored.unreadable
+            return await unit.accounts.all()
+
+    def _for_paging(self, account: StoredAccount) -> Account:
+        entries = self.entries(account.name)
+        return Account(
+            account.name,
+            self._accounts.rights_of(account),
+            has_joined=bool(account.password_hash or account.subject),
+            channel_state=(entries, self.templates) if entries else None,
+            make_channels=partial(self._channels, account.name),
+        )
 
     def entries(self, account: str) -> tuple[Device | Address, ...]:
         """Return an account's working devices and its addresses."""

@@ -1,52 +1,26 @@
 """Matches alerts to routes, and determines the people and channels in each route's escalation chain."""
 
+import asyncio
 import copy
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from ...domain.alert import URGENT, Severity
-from ..channels.channel import Channel, channels_of
+from ..channels.channel import Channel
 from ..matching import RouteCriteria as RouteCriteria
 from ..on_call.roster import WEEK, OnCall
+from .choosing import routes_for
+from .directory import Account, Directory
+from .directory import Contact as Contact
+from .directory import Recipient as Recipient
+from .directory import first_channels as first_channels
 from .routing_file import Route, RoutingFile
 
 NOBODY = Route(notify=())
 """The route that every alert takes if there is no routes file. It notifies nobody."""
 LONGEST_WAIT_FOR_SHIFT = timedelta(days=7)
 """The longest time for which a warning waits for the next shift. A longer gap is handled like an unplanned one."""
-
-
-@dataclass(frozen=True, slots=True)
-class Contact:
-    """The channels on which one recipient is notified at the same time.
-
-    `after` is the delay between the recipient's previous notification and this notification.
-    """
-
-    channels: tuple[str, ...]
-    after: timedelta = timedelta()
-
-
-@dataclass(frozen=True, slots=True)
-class Recipient:
-    """A person or a shared channel that can be notified.
-
-    Only a person can have several contacts, such as a push notification, then an SMS, and then a call.
-    """
-
-    name: str
-    contacts: tuple[Contact, ...]
-    is_person: bool
-
-    @property
-    def is_reachable(self) -> bool:
-        """Whether the recipient has a channel."""
-        return bool(self.contacts[0].channels)
-
-    @property
-    def channels(self) -> tuple[str, ...]:
-        return tuple(channel for contact in self.contacts for channel in contact.channels)
 
 
 Step = tuple[Recipient, ...]
@@ -62,12 +36,14 @@ class Chain:
         wait: The delay between the delivery of one step's notification and the start of the next step.
         rounds: The number of passes through the steps, or None to repeat them until somebody acknowledges.
         waits_until: The start of the next shift, if the alert waits for it.
+        is_last_resort: Whether everybody is notified, because nobody who is responsible for the route has a channel.
     """
 
     steps: tuple[Step, ...]
     wait: timedelta
     rounds: int | None
     waits_until: datetime | None = None
+    is_last_resort: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,31 +85,37 @@ class Routing:
         self.is_saved = False
         self.file: RoutingFile | None = None
         self.channels: Mapping[str, Channel] = self._always
-        self.named: Mapping[str, Recipient] = {}
-        """The people and shared channels in the routes file, by name."""
+        self.directory = Directory()
+        self._accounts: tuple[Account, ...] = ()
+        self._prepared = Directory()
         self._revision = 0
-        self._personal: Callable[[str], Sequence[Channel]] = lambda _: ()
         if file is not None:
             self._use(file)
+
+    @property
+    def named(self) -> Mapping[str, Recipient]:
+        """The people and shared channels in the routes file, by name."""
+        return self.directory.named
+
+    async def prepare(self, file: RoutingFile) -> None:
+        """Create a file's channels in another thread, so that switching to it is quick. Raises BadChannel."""
+        self._prepared = await asyncio.to_thread(self._directory_of, file)
 
     async def replace(self, file: RoutingFile) -> None:
         """Switch to another routes file, after reading any calendars that it adds.
 
         If BadChannel is raised, the previous file stays in use.
         """
+        await self.prepare(file)
         if self.on_call is not None:
-            await self.on_call.prepare(file.schedules)
+            await self.on_call.prepare(file.schedules, file.people)
         self.switch_to(file)
         if self.on_call is not None:
             await self.on_call.refresh()
 
     def switch_to(self, file: RoutingFile | None) -> None:
         """Switch to other routes, or to none, without reading calendars. Raises BadChannel as `replace` does."""
-        if file is None:
-            self.file, self.channels, self.named = None, self._always, {}
-            self._revision += 1
-        else:
-            self._use(file)
+        self._use(file)
         if self.on_call is not None:
             self.on_call.configure(file.schedules if file else {}, file.people if file else {})
 
@@ -146,21 +128,26 @@ class Routing:
 
     def replace_always(self, always: Sequence[Channel]) -> None:
         """Replace the channels that receive every update."""
-        of_file = {name: channel for name, channel in self.channels.items() if name not in self._always}
         self._always = {channel.name: channel for channel in always}
-        self.always, self.channels = tuple(self._always), self._always | of_file
+        self.always, self.channels = tuple(self._always), self._always | self.directory.channels
         self._revision += 1
 
-    def replace_personal(self, channels_of_account: Callable[[str], Sequence[Channel]]) -> None:
-        """Replace the channels that people have added to their accounts. The function must return new objects."""
-        self._personal = channels_of_account
+    async def replace_accounts(self, accounts: Sequence[Account]) -> None:
+        """Replace the accounts, with their rights and the channels that people have added to them."""
+        if tuple(accounts) == self._accounts:
+            return
+        self._accounts = tuple(accounts)
         if self.file is not None:
-            self._use(self.file)
+            await self.prepare(self.file)
+        self._use(self.file)
+
+    def routes_for(self, criteria: RouteCriteria, now: datetime) -> tuple[Route, ...]:
+        """Return the routes that an alert takes at the given time. There is at least one, and usually no other."""
+        return routes_for(self.file.routes, criteria, now) if self.file else (NOBODY,)
 
     def route_for(self, criteria: RouteCriteria, now: datetime) -> Route:
-        """Return the first route that matches an alert at the given time."""
-        routes = self.file.routes if self.file else ()
-        return next((each for each in routes if each.covers(criteria, now)), NOBODY)
+        """Return the first route that an alert takes at the given time."""
+        return self.routes_for(criteria, now)[0]
 
     def chain(self, route: Route, now: datetime, severity: Severity = "critical") -> Chain:
         """Return a route's escalation steps for an alert of the given severity at the given time.
@@ -172,43 +159,50 @@ class Routing:
         later = [self.recipients_of(name, now) for name in route.then]
         shifts = {} if severity in URGENT else {name: at for name in route.notify if (at := self._gap_end(name, now))}
         first: list[Recipient] = []
+        is_last_resort = False
         for name in (each for each in route.notify if each not in shifts):
-            found = self.recipients_of(name, now) or next((step for step in later if set(step) - set(first)), ())
-            if not found and self.file and self._names_of(name, now):
-                default = self.file.routes[-1]
-                found = tuple(each for step in default.notify for each in self.recipients_of(step, now))
+            found = self.recipients_of(name, now) or self._stand_ins(name, first, later, now)
+            is_last_resort |= not found and bool(self.names_of(name, now))
             first += found or (each for each in self.named.values() if each.is_person and each.is_reachable)
-        waits_until = None if any(each.is_person for each in first) else min(shifts.values(), default=None)
+        waits_until = None if _has_person(first) else min(shifts.values(), default=None)
         steps = (
             tuple(dict.fromkeys(first)),
             *(() if waits_until or set(step) <= set(first) else step for step in later),
         )
-        return Chain(steps, route.take_within, self._rounds(route), waits_until)
+        is_last_resort = is_last_resort and not self._has_own_person(route, now)
+        return Chain(steps, route.take_within, self._rounds(route), waits_until, is_last_resort)
+
+    def _stand_ins(self, name: str, first: Sequence[Recipient], later: Sequence[Step], now: datetime) -> Step:
+        """Return who is notified in place of a name in a route's first step that has no recipient."""
+        next_step = next((step for step in later if set(step) - set(first)), ())
+        if next_step or self.file is None or not self.names_of(name, now):
+            return next_step
+        return tuple(each for step in self.file.routes[-1].notify for each in self.recipients_of(step, now))
+
+    def _has_own_person(self, route: Route, now: datetime) -> bool:
+        return any(_has_person(self.recipients_of(name, now)) for name in (*route.notify, *route.then))
 
     def handed_over(self, chain: Chain, to: str, by: str) -> Chain:
         """Return the chain for alerts that were handed over, which repeats until somebody acknowledges.
 
         The new holder is paged first. The route's steps follow, and the person who handed over is paged last.
         """
-        holder, giver = ((person,) if (person := self.person(name)) else () for name in (to, by))
+        holder, giver = ((person,) if (person := self.directory.anybody(name)) else () for name in (to, by))
 
         def is_giver(step: Step) -> bool:
             return bool(giver) and tuple(each for each in step if each.is_person) == giver
 
         steps = sorted((step for step in chain.steps if step and step != holder), key=is_giver)
-        return Chain((tuple(each for each in holder if each.is_reachable), *steps), chain.wait, None)
+        reachable = tuple(each for each in holder if each.is_reachable)
+        return Chain((reachable, *steps), chain.wait, None, is_last_resort=chain.is_last_resort and not reachable)
 
     def person(self, *names: str) -> Recipient | None:
         """Return the person in the routes file who has one of these names or accounts, or None. Case is ignored."""
-        people, wanted = self.file.people if self.file else {}, {name.casefold() for name in names}
-        exact = (name for name in names if name in people)
-        linked = (name for name, each in people.items() if each.account and each.account.casefold() in wanted)
-        alike = (name for name, each in people.items() if wanted & {alias.casefold() for alias in (name, *each.names)})
-        return self.named.get(next(exact, None) or next(linked, None) or next(alike, ""))
+        return self.directory.person(*names)
 
     def channels_of(self, *names: str) -> tuple[str, ...]:
         """Return all channels of the person who has one of these names. The result is empty if there is none."""
-        person = self.person(*names)
+        person = self.directory.anybody(*names)
         return person.channels if person else ()
 
     def recipients(self, criteria: RouteCriteria, now: datetime) -> Recipients:
@@ -246,7 +240,7 @@ class Routing:
 
         A person without a channel is left out, so that somebody else is paged at once.
         """
-        return tuple(self.named[each] for each in self._names_of(name, now) if self.named[each].is_reachable)
+        return tuple(self.named[each] for each in self.names_of(name, now) if self.named[each].is_reachable)
 
     def unreachable(self, now: datetime) -> tuple[str, ...]:
         """Return a warning for each person without a channel who is in a route, or is on call within a week."""
@@ -261,41 +255,18 @@ class Routing:
             f"{name} has no channel and cannot be paged. Add one for them." for name in names if name in needed
         )
 
-    def _names_of(self, name: str, now: datetime) -> Sequence[str]:
+    def names_of(self, name: str, now: datetime) -> Sequence[str]:
+        """Return the people on call for a schedule, or else the name itself. They may have no channel."""
         return (name,) if name in self.named else self.on_call.people_of(name, now) if self.on_call else ()
 
-    def _use(self, file: RoutingFile) -> None:
-        channels, named = dict(self._always), {}
-        for name, person in file.people.items():
-            contacts = [(person.notify, timedelta()), *((each.notify, each.after) for each in person.then)]
-            named[name] = _recipient(name, contacts, channels, self._personal(person.account), is_person=True)
-        for name, urls in file.channels.items():
-            named[name] = _recipient(name, [(urls, timedelta())], channels, is_person=False)
-        self.file, self.channels, self.named = file, channels, named
+    def _directory_of(self, file: RoutingFile | None) -> Directory:
+        return Directory(file, self._accounts, (self.directory, self._prepared))
+
+    def _use(self, file: RoutingFile | None) -> None:
+        self.directory = self._prepared = self._directory_of(file)
+        self.file, self.channels = file, self._always | self.directory.channels
         self._revision += 1
 
 
-def first_channels(recipients: Iterable[Recipient]) -> tuple[str, ...]:
-    """Return the channels on which the recipients are notified first. These channels also receive updates."""
-    return tuple(channel for each in recipients for channel in each.contacts[0].channels)
-
-
-def _recipient(
-    name: str,
-    contacts: Sequence[tuple[Sequence[str], timedelta]],
-    channels: dict[str, Channel],
-    personal: Sequence[Channel] = (),
-    *,
-    is_person: bool,
-) -> Recipient:
-    """Create a recipient, and add its channels to `channels`. The `personal` channels join its first contact."""
-    made = iter(channels_of([url for urls, _ in contacts for url in urls], f"correct {name!r} in IC_NOTIFY_FILE"))
-    found: list[Contact] = []
-    for urls, after in contacts:
-        own = [*(next(made) for _ in urls), *(() if found else personal)]
-        for channel in own:
-            channel.name, channel.person = f"{name}: {channel.name}", name if is_person else ""
-            channel.is_later_contact = bool(found)
-            channels[channel.name] = channel
-        found.append(Contact(tuple(channel.name for channel in own), after))
-    return Recipient(name, tuple(found), is_person)
+def _has_person(recipients: Sequence[Recipient]) -> bool:
+    return any(each.is_person for each in recipients)

@@ -1,6 +1,8 @@
 """Loads the routes file, whose people, channels, schedules and routes define who is notified of each incident."""
 
 import json
+from collections import Counter
+from collections.abc import Hashable, Iterator, Sequence
 from datetime import datetime, timedelta
 from functools import cached_property
 from pathlib import Path
@@ -9,13 +11,22 @@ from typing import Annotated, Self
 from pydantic import BeforeValidator, Field, ValidationError, model_validator
 from pydantic_core import PydanticCustomError
 
-from ...domain.alert import Severity
+from ...domain.alert import SEVERITIES, Severity
 from ...domain.base import Value
 from ...domain.files.toml import TomlFile, explained
 from ...domain.hours import HoursList
 from ...domain.matchers import Matchers
 from ...domain.texts.toml_text import line_of, nearest
-from ..matching import ENVIRONMENTS, SERVICES, Matcher, RouteCriteria, label_matchers, mistakes
+from ..matching import (
+    ENVIRONMENTS,
+    SERVICES,
+    Matcher,
+    RouteCriteria,
+    is_about_services,
+    label_matchers,
+    meaning_of,
+    mistakes,
+)
 from ..schedules.mistakes import check_people, layer_line
 from ..schedules.model import Schedule as Schedule
 
@@ -114,6 +125,11 @@ class Route(Value):
         """Whether the route notifies nobody."""
         return not self.notify and not self.then
 
+    @property
+    def always_mutes(self) -> bool:
+        """Whether the route notifies nobody, and does not only hold alerts back for certain hours."""
+        return self.mutes and self.hours is None
+
     @cached_property
     def alert_matchers(self) -> tuple[Matcher, ...]:
         """The route's conditions on an alert's service, environment and labels."""
@@ -157,13 +173,23 @@ class Route(Value):
         """Whether the route has no conditions and therefore matches every alert."""
         return not self.alert_matchers and self.severities is None and self.hours is None
 
+    @property
+    def names_services(self) -> bool:
+        """Whether the route has a condition on the name of the alert's service."""
+        return any(map(is_about_services, self.alert_matchers))
+
     def covers(self, alert: RouteCriteria, now: datetime) -> bool:
         """Return whether the route matches an alert at the given time."""
         return (
-            (self.severities is None or alert.severity in self.severities)
+            self._covers_severity(alert)
             and all(each.matches(alert) for each in self.alert_matchers)
             and self.applies_at(now)
         )
+
+    def _covers_severity(self, alert: RouteCriteria) -> bool:
+        if self.severities is None or set(self.severities) == set(SEVERITIES):
+            return True
+        return alert.severity in self.severities and not (self.mutes and alert.assumes_severity)
 
     def applies_at(self, now: datetime) -> bool:
         """Return whether a time is within the route's hours."""
@@ -171,7 +197,7 @@ class Route(Value):
 
 
 class RoutingFile(Value):
-    """The contents of the routes file. An alert takes the first route that matches it."""
+    """The contents of the routes file. `choosing.py` finds the routes that an alert takes."""
 
     people: dict[str, Person] = {}
     channels: dict[str, Urls] = {}
@@ -185,19 +211,16 @@ class RoutingFile(Value):
 
     @cached_property
     def warnings(self) -> tuple[str, ...]:
-        """A sentence for each pattern that cannot match what its author meant, which says what to write instead."""
-        return tuple(
-            f"In route {number}, {each}." for number, route in enumerate(self.routes, 1) for each in route.warnings
-        )
+        """A sentence for each pattern or route that cannot match what its author meant, which says what to do."""
+        patterns = (f"In route {n}, {each}." for n, route in enumerate(self.routes, 1) for each in route.warnings)
+        return (*patterns, *_repeated_conditions(self.routes))
 
     @model_validator(mode="after")
     def _complete(self) -> Self:
-        known = (*self.people, *self.channels, *self.schedules)
-        twice = next((name for name in known if known.count(name) > 1), None)
-        if twice is not None:
+        known = Counter((*self.people, *self.channels, *self.schedules))
+        if (twice := _repeated(known)) is not None:
             raise _bad_name(twice, f"{twice!r} is used twice; give each person, channel and schedule its own name")
-        accounts = [each.account for each in self.people.values() if each.account]
-        if shared := next((name for name in accounts if accounts.count(name) > 1), None):
+        if shared := _repeated(Counter(each.account for each in self.people.values() if each.account)):
             raise _bad_name(shared, f"{shared!r} is the account of two people; link each account to one person")
         check_people(self.schedules, self.people)
         for route in self.routes:
@@ -225,6 +248,35 @@ def load_routing(path: Path) -> RoutingFile:
         location, said = explained(error, RoutingFile, file.content)
         line = layer_line(file.text, location) or line_of(file.text, location) or _line_with(file.text, error)
         raise file.mistake(location, said, line) from None
+
+
+def _repeated(names: Counter[str]) -> str | None:
+    return next((name for name, count in names.items() if count > 1), None)
+
+
+def _repeated_conditions(routes: Sequence[Route]) -> Iterator[str]:
+    """Yield a warning for each route whose alerts all match an earlier route."""
+    first_with: dict[Hashable, int] = {}
+    for_all = next(number for number, route in enumerate(routes, 1) if route.is_for_all)
+    for number, route in enumerate(routes, 1):
+        hours = tuple(each.written for each in route.hours or ())
+        # A mute reads some conditions more strictly, so the same conditions can still match in a later route.
+        meaning = (
+            frozenset(map(meaning_of, route.alert_matchers)),
+            frozenset(route.severities or ()),
+            hours,
+            route.mutes,
+        )
+        earlier = first_with.setdefault(meaning, number)
+        if for_all < number:
+            yield f"Route {number} can never match, because route {for_all} has no conditions. Move or remove it."
+        elif earlier < number and routes[earlier - 1].alert_matchers == route.alert_matchers:
+            yield f"Route {number} can never match, because route {earlier} has the same conditions. Remove one."
+        elif earlier < number and not route.mutes:
+            yield (
+                f"Routes {earlier} and {number} differ only in a synonym or in letter case, so the alerts of route "
+                f"{number} take route {earlier} too. If you mean different values, compare each with =~."
+            )
 
 
 def _bad_name(name: str, message: str) -> PydanticCustomError:

@@ -2,10 +2,20 @@
 
 from ...domain.base import IncidentId
 from ...domain.record import IncidentRecord
+from ...paging.decisions.entitlement import Entitlement
 from ...store import Database
 from ...store.manual_changes import NotPossible, append, real, unfinished
 from .requests import EditAsked, NoteAsked, PostmortemAsked, SnoozeAsked
 from .versions import POSTMORTEM, PUBLIC_POSTMORTEM, save_version
+
+
+async def check(entitlement: Entitlement, incident_id: IncidentId, asked: object) -> None:
+    """Raise OtherTeam if a requested change would end an escalation that is not the person's own."""
+    match asked:
+        case EditAsked(severity=severity) if severity is not None:
+            await entitlement.to_rate(incident_id, severity)
+        case SnoozeAsked(until=until) if until is not None:
+            await entitlement.to_snooze(incident_id)
 
 
 async def note(database: Database, incident_id: IncidentId, by: str, asked: NoteAsked) -> None:

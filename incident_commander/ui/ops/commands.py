@@ -17,9 +17,10 @@ from ...domain.plan import Argument
 from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
 from ...ingest import merge, move, split
-from ...paging.decisions.teams import Responder, share_of
+from ...paging.decisions.entitlement import Entitlement
+from ...paging.decisions.teams import Responder, Share, share_of
 from ...paging.silences import SilenceAsked, end_silence, set_silence
-from ...response.assignment import hand_over, release, take
+from ...response.assignment import assign, can_be_told, hand_over, release
 from ...response.people import edits, requests
 from ...response.people.hints import hint
 from ...response.people.permission import incident_named
@@ -54,6 +55,8 @@ async def carry_out(
     """
     form = defaultdict(str, {name: str(value) for name, value in fields.items() if value is not None})
     database, key = operations.database, IncidentId(form["incident"])
+    routing = operations.notifications.routing
+    entitlement = Entitlement(database, routing, Responder.person(routing, by, services))
     match form["do"]:
         case "silence":
             silence = await set_silence(database, by, _silence(form), is_limited=services is not None)
@@ -62,7 +65,7 @@ async def carry_out(
         case "end-silence":
             return Done(f"{(await end_silence(database, by, form['silence'])).subject}: no longer silenced.")
         case "take" | "hand-over":
-            return await _assign(operations, key, by, services, form)
+            return await _assign(operations, key, entitlement, form)
         case "note":
             await edits.note(database, key, by, requests.NoteAsked(text=form["text"]))
             return Done("Added the note to the timeline.")
@@ -72,15 +75,19 @@ async def carry_out(
             )
             async with database.read() as unit:
                 before = await unit.incidents.get(key)
+            await edits.check(entitlement, key, asked)
             await edits.edit(database, key, by, asked)
             return Done(
                 "Saved the changes.", {name: str(getattr(before, name)) for name in asked.model_dump(exclude_none=True)}
             )
         case "snooze":
             until = after(form["lasts"], datetime.now(UTC)) if form["lasts"] else None
-            await edits.snooze(database, key, by, requests.SnoozeAsked(until=until))
+            snooze = requests.SnoozeAsked(until=until)
+            await edits.check(entitlement, key, snooze)
+            await edits.snooze(database, key, by, snooze)
             return Done(f"Snoozed for {form['lasts']}.", {"lasts": ""}) if until else Done("Ended the snooze.")
         case "close" | "resolve":
+            await entitlement.to_close(key)
             return await _close(operations, key, by, form)
         case "reopen":
             await operations.manual.reopen(key, by, reason_of(form["reason"]))
@@ -108,7 +115,7 @@ async def carry_out(
         case "confirm-cause" | "correct-cause" | "withdraw-label" | "reset-weights":
             return await _teach(operations, key, by, form)
         case "merge" | "move":
-            return await _regroup(operations, key, by, form)
+            return await _regroup(operations, key, entitlement, form)
     raise ValueError(f"there is no command {form['do'][:40]!r}")
 
 
@@ -153,14 +160,13 @@ async def _close(operations: Operations, key: IncidentId, by: str, form: Form) -
     return Done(notice, {"do": "reopen", "reason": "it was closed by mistake"})
 
 
-async def _assign(
-    operations: Operations, key: IncidentId, by: str, services: Collection[str] | None, form: Form
-) -> Done:
+async def _assign(operations: Operations, key: IncidentId, entitlement: Entitlement, form: Form) -> Done:
     """Acknowledge or hand over. With the field `restore`, which Undo sets, acknowledge in the earlier holder's name."""
     database, routing = operations.database, operations.notifications.routing
-    responder = Responder.person(routing, by, services)
-    share = await share_of(database, routing, key, Responder() if form["all_teams"] else responder)
-    undo = {"do": "hand-over", "to": share.holder, "restore": "yes", "reason": ""}
+    by, share = entitlement.responder.name, await _share(entitlement, key, all_teams=bool(form["all_teams"]))
+    # If the earlier holder cannot be told that they have the incident again, Undo lets it escalate.
+    earlier = share.holder if share.holder == by or can_be_told(routing, share.holder) else ""
+    undo = {"do": "hand-over", "to": earlier, "restore": "yes", "reason": ""}
     if not (name := by if form["do"] == "take" else TypeAdapter(Line).validate_python(form["to"])):
         await release(database, key, by)
         return Done("Removed the acknowledgement.", undo)
@@ -169,17 +175,26 @@ async def _assign(
         await hand_over(database, routing, key, name, by, reason, share=share)
         paged = (
             "They are being paged."
-            if routing.person(name)
+            if routing.channels_of(name)
             else "They have no channel of their own, so notify them yourself."
         )
         return Done(f"Handed over to {name}. {paged}", undo)
-    await take(database, key, name, by, reason, share=share)
+    await assign(database, routing, key, name, by, reason, share=share)
     if share.others:
         return Done(f"Acknowledged for your team. Paging continues for {some_of(share.others, 3)}.", undo)
     return Done("Acknowledged." if name == by else f"The incident is assigned to {name} again.", undo)
 
 
-async def _regroup(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
+async def _share(entitlement: Entitlement, key: IncidentId, *, all_teams: bool) -> Share:
+    database, routing = entitlement.database, entitlement.routing
+    share = await share_of(database, routing, key, Responder() if all_teams else entitlement.responder)
+    if all_teams:
+        await entitlement.to_take(key, share)
+    return share
+
+
+async def _regroup(operations: Operations, key: IncidentId, entitlement: Entitlement, form: Form) -> Done:
+    by = entitlement.responder.name
     database, context, other = (
         operations.database,
         await operations.intake.live_context(),
@@ -191,10 +206,12 @@ async def _regroup(operations: Operations, key: IncidentId, by: str, form: Form)
             raise ValueError("Choose the incident to merge into this one.")
         async with database.read() as unit:
             title = (await unit.incidents.get(other)).title
+        await entitlement.to_merge(other)
         await merge(database, context, key, other, by, reason, learn=True)
         return Done(f"Merged “{title}” into this incident.")
     alert = Fingerprint(form["fingerprint"])
     if other:
+        await entitlement.to_move(key, alert)
         return Done(f"Moved the alert to “{(await move(database, context, key, alert, other, by, reason)).title}”.")
     new = await split(database, context, key, [alert], by, reason)
     undo = {"do": "merge", "other": new.id, "reason": "it was split off by mistake"}

@@ -28,7 +28,7 @@ class ColleaguesState(OperatorState):
         routing, now = operations.notifications.routing, operations.database.now()
         schedules, own = routing.file.schedules if routing.file else (), routing.person(CALLER.get().name)
         on_call = {each.name for name in schedules for each in routing.recipients_of(name, now)}
-        names = (name for name, each in routing.named.items() if each.is_person and each != own)
+        names = (name for name, each in routing.named.items() if each.is_person and each.is_reachable and each != own)
         self.colleagues = [
             Colleague(name=name, label=f"{name} (on call)" if name in on_call else name)
             for name in sorted(names, key=lambda name: (name not in on_call, name.casefold()))

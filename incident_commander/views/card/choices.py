@@ -28,7 +28,14 @@ class Offer:
 
 
 def offer_for(
-    incident: Incident, share: Share, person: str, newest: int, onward: tuple[Choice, ...], *, confirmed: bool
+    incident: Incident,
+    share: Share,
+    person: str,
+    newest: int,
+    onward: tuple[Choice, ...],
+    *,
+    confirmed: bool,
+    for_all: bool = True,
 ) -> Offer:
     """Return what a person can do next.
 
@@ -36,6 +43,7 @@ def offer_for(
         newest: The ledger's last sequence number. An acknowledgement covers only the alerts up to it.
         onward: The links that come after acknowledging, the most important first.
         confirmed: Whether the person has just pressed the button.
+        for_all: Whether the person may acknowledge for the other teams too.
     """
     if incident.ended_at is not None:
         return Offer(f"This incident is {incident.status}. There is nothing to acknowledge.", onward, is_done=True)
@@ -43,6 +51,7 @@ def offer_for(
     rest = onward
     if share.others:
         what, others = "for your team", f"This incident also pages {some_of(share.others, MOST_NAMES)}."
+    if share.others and for_all:
         rest = (*onward, Choice("Acknowledge for all teams", f"{own}&all_teams=true", "post"))
     if share.holder == person:
         return Offer(f"You have acknowledged {what}. {others}".strip(), rest, is_done=True)

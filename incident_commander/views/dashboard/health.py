@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from ...domain.base import Value
 from ...domain.health import STATE_NAMES, HealthRow
 from ...domain.texts.messages import some_of
+from ...paging.reachability import REACHES_NOBODY
 
 MOST_NAMES = 6
 
@@ -21,12 +22,14 @@ class HealthSummary(Value):
     """The worst state of any dependency, and the names of the dependencies grouped by state.
 
     `state` is empty if the viewer is not allowed to see the health of the installation.
+    `emergency` is a headline if urgent alerts can reach nobody.
     """
 
     state: str = ""
     text: str = ""
     note: str = ""
     groups: tuple[HealthGroup, ...] = ()
+    emergency: str = ""
 
 
 def health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
@@ -41,4 +44,5 @@ def health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
     failing, off = names["down"] + names["degraded"], len(names["off"])
     working = f"{off} of {len(rows)} components {('is' if off == 1 else 'are')} not set up" if off else "All parts work"
     note = f"Check {some_of(failing, 2)}" if failing else working
-    return HealthSummary(state=groups[0].state, text=groups[0].text, note=note, groups=groups)
+    emergency = REACHES_NOBODY if any(row.detail.startswith(REACHES_NOBODY) for row in rows) else ""
+    return HealthSummary(state=groups[0].state, text=groups[0].text, note=note, groups=groups, emergency=emergency)

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import NamedTuple
 
 from pydantic import TypeAdapter
@@ -12,6 +13,7 @@ from ....domain.base import IncidentId
 from ....domain.incident import Incident
 from ....domain.manual import Closure
 from ....domain.texts.wording import counted
+from ....paging.decisions.entitlement import Entitlement, OtherTeam
 from ....paging.decisions.teams import Responder
 from ....paging.silences import IncidentSilenceAsked, end_silence, silence_incident, silences
 from ....response import assignment
@@ -81,7 +83,7 @@ async def carry_out_all(operations: Operations, who: Operator, fields: Mapping[s
             if command.undo and incident.ended_at is not None:
                 raise NotPossible("it is already resolved or closed")
             await command.change(incident)
-        except (NotPossible, UnknownIncident) as refusal:
+        except (NotPossible, OtherTeam, UnknownIncident) as refusal:
             failures.append(f"{name} was skipped: {refusal}.")
         else:
             changed.append(incident)
@@ -132,11 +134,19 @@ def _command(operations: Operations, who: Operator, form: Form) -> _Command:
         case "unsilence":
             return _Command(unsilence, "Ended the silence of {}.")
         case "close":
-            closure, reason = _why_closed(form)
-            return _Command(lambda each: manual.close(each.id, by, reason, closure), "Closed {}.", "reopen")
+            return _Command(partial(_close, operations, who, *_why_closed(form)), "Closed {}.", "reopen")
         case "reopen":
             return _Command(lambda each: manual.reopen(each.id, by, "it was closed by mistake"), "Reopened {}.")
     raise ValueError(f"There is no command {form['do'][:40]!r}.")
+
+
+async def _close(
+    operations: Operations, who: Operator, closure: Closure | None, reason: str, incident: Incident
+) -> None:
+    routing = operations.notifications.routing
+    responder = Responder.person(routing, who.name, who.rights.within("respond"))
+    await Entitlement(operations.database, routing, responder).to_close(incident.id)
+    await operations.manual.close(incident.id, who.name, reason, closure)
 
 
 def _why_closed(form: Form) -> tuple[Closure | None, str]:

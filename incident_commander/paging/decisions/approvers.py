@@ -1,0 +1,45 @@
+"""Finds somebody who can answer an approval request, if none of the people who are notified of it can."""
+
+from collections.abc import Collection
+from datetime import datetime
+
+from ...domain.record import IncidentRecord
+from ..routes.directory import Recipient
+from ..routes.routing import Routing
+from .due_pages import PagingPlan
+from .fallback import on_call
+
+
+def approvers_to_ask(
+    record: IncidentRecord, paging: PagingPlan, routing: Routing, notified: Collection[str], now: datetime
+) -> list[Recipient]:
+    """Return the approvers who must be paged for an incident's approval request.
+
+    The approvers on the incident's own routes are preferred, then those who are on call, and then all the others.
+
+    Args:
+        notified: The channels that get the request anyway. If there are none, the incident is muted.
+    """
+    able = _approvers(record, routing)
+    if not notified or any(name in notified for each in able for name in each.channels):
+        return []
+    chains = (routing.chain(each.route, now) for each in paging.routes.values())
+    on_routes = {each for chain in chains for step in chain.steps for each in step}
+    for preferred in (on_routes, set(on_call(routing, now))):
+        if found := [each for each in able if each in preferred]:
+            return found
+    return able
+
+
+def _approvers(record: IncidentRecord, routing: Routing) -> list[Recipient]:
+    """Return the reachable people whose role allows the action, and whom the policy names if it names anybody."""
+    plan = record.plan(record.request.plan) if record.request else None
+    if plan is None or plan.action is None:
+        return []
+    directory, target = routing.directory, plan.action.target
+    names = [each.name for each in directory.accounts() if each.has_joined and each.rights.has("approve", [target])]
+    if named := record.authorisation.approvers if record.authorisation else ():
+        # Somebody without an account answers in Slack, or with the operator token.
+        names = [name for name in named if name in names or directory.account_of(name) is None]
+    people = (directory.anybody(name) for name in names)
+    return list(dict.fromkeys(each for each in people if each is not None and each.is_reachable))

@@ -1,0 +1,116 @@
+"""Keeps a person whose role covers only some services from ending the escalation of another team.
+
+An alert is a person's own if their role covers its service, or if its escalation has paged them.
+"""
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+
+from ...access.rights import Forbidden
+from ...domain.alert import Severity, is_worse
+from ...domain.base import Fingerprint, IncidentId
+from ...domain.texts.messages import some_of
+from ...store import Database
+from ..routes.routing import NOBODY, Routing
+from .due_pages import PagingPlan, page
+from .histories import paging_inputs
+from .history import Condition, History
+from .teams import Responder, Share, foreign_alerts, own_chains
+
+_MOST_NAMED = 3
+
+
+class OtherTeam(Forbidden):
+    """A change would end the escalation of alerts that the person's role does not cover."""
+
+
+@dataclass(frozen=True, slots=True)
+class Entitlement:
+    """Checks a responder's changes to incidents. Each method raises OtherTeam or UnknownIncident."""
+
+    database: Database
+    routing: Routing
+    responder: Responder
+
+    async def to_take(self, incident_id: IncidentId, share: Share) -> None:
+        """Check that the responder may acknowledge or hand over this part of an incident."""
+
+        def affected(plan: PagingPlan, _: History) -> Iterable[Condition]:
+            scope, foreign = share.scope, foreign_alerts(plan, self.responder)
+            return (each.condition for key, each in foreign if not scope or scope.includes(key, each.condition.service))
+
+        await self._check(incident_id, "acknowledge for another team", affected)
+
+    async def to_close(self, incident_id: IncidentId) -> None:
+        """Check that the responder may close an incident."""
+        await self._check(incident_id, "close this incident", self._firing)
+
+    async def to_merge(self, incident_id: IncidentId) -> None:
+        """Check that the responder may merge this incident into another one, which closes it."""
+        await self._check(incident_id, "merge that incident into another one", self._firing)
+
+    async def to_move(self, incident_id: IncidentId, alert: Fingerprint) -> None:
+        """Check that the responder may move an alert to another incident, which may be snoozed or acknowledged."""
+
+        def affected(plan: PagingPlan, _: History) -> Iterable[Condition]:
+            return (each.condition for _, each in foreign_alerts(plan, self.responder) if alert in each.alerts)
+
+        await self._check(incident_id, "move this alert", affected)
+
+    async def to_snooze(self, incident_id: IncidentId) -> None:
+        """Check that the responder may snooze an incident. If nothing is firing, that covers its last alerts."""
+
+        def affected(plan: PagingPlan, history: History) -> Iterable[Condition]:
+            return self._firing(plan, history) if history.firing else self._foreign(plan, history.last_firing)
+
+        await self._check(incident_id, "snooze this incident", affected)
+
+    async def to_rate(self, incident_id: IncidentId, severity: Severity) -> None:
+        """Check that the responder may set an incident's severity, which also applies to alerts that fire again."""
+
+        def affected(plan: PagingPlan, history: History) -> Iterable[Condition]:
+            foreign = self._foreign(plan, history.all_conditions)
+            return (each for each in foreign if is_worse(each.severity, severity) or self._is_muted_at(each, severity))
+
+        async with self.database.read() as unit:
+            is_changed = (await unit.incidents.get(incident_id)).severity != severity
+        if is_changed:  # the form for the title also sends the severity
+            await self._check(incident_id, f"change the severity to {severity}", affected)
+
+    def _firing(self, plan: PagingPlan, _: History) -> Iterable[Condition]:
+        return (each.condition for _, each in foreign_alerts(plan, self.responder))
+
+    def _foreign(self, plan: PagingPlan, conditions: Iterable[Condition]) -> Iterable[Condition]:
+        """Select the conditions of other teams, whether or not they are firing."""
+        chains, now = own_chains(plan, self.responder), self.database.now()
+        for each in conditions:
+            routes = self.routing.routes_for(each.criteria, now)
+            pages_others = any(
+                route.key not in chains and (route is NOBODY or not route.always_mutes) for route in routes
+            )
+            if pages_others and each.severity != "low" and not self.responder.has_role_for(each):
+                yield each
+
+    def _is_muted_at(self, condition: Condition, severity: Severity) -> bool:
+        """Return whether alerts would be muted at another severity."""
+        rated = condition._replace(severity=severity, assumes_severity=False)
+        route = self.routing.route_for(rated.criteria, self.database.now())
+        return route.mutes and route is not NOBODY
+
+    async def _check(
+        self, incident_id: IncidentId, change: str, affected: Callable[[PagingPlan, History], Iterable[Condition]]
+    ) -> None:
+        if self.responder.services is None:
+            return
+        async with self.database.read(urgent=True) as unit:
+            now = self.database.now()
+            incident, history, known, silences, _ = await paging_inputs(unit, self.routing, incident_id, now)
+        if not incident.traits.staffed:
+            return
+        plan = page(incident, history, known, self.routing, silences, now)
+        if names := sorted({each.service or each.name for each in affected(plan, history)}):
+            others = some_of(names, _MOST_NAMED)
+            raise OtherTeam(
+                f"you cannot {change}, because that would stop the pages for {others}, which your role does not "
+                "cover; acknowledge or silence your own alerts, or move them to a new incident"
+            )

@@ -1,0 +1,77 @@
+"""Decides when a route reaches nobody, and who is paged then: the admins, and then everybody who is on call."""
+
+from collections.abc import Collection, Iterable, Sequence
+from datetime import datetime, timedelta
+
+from ...domain.notification import QueuedPage
+from ..routes.directory import Recipient
+from ..routes.routing import Chain, RouteCriteria, Routing, Step
+from ..routes.routing_file import Route
+
+FALLBACK = "fallback "
+"""The prefix of the key of a route's fallback escalation. The route's own key follows."""
+RETRIES_FIRST = timedelta(seconds=20)
+"""How long a failed page is retried before it counts as lost, so that one failed request wakes nobody else."""
+
+
+def needed_channels(routing: Routing, route: Route, chain: Chain, now: datetime) -> set[str]:
+    """Return the channels of which at least one must work if a route's pages are to reach anybody.
+
+    If the route is meant for people, a chat does not count, but a paging service such as PagerDuty does.
+    """
+    recipients = [each for step in chain.steps for each in step if not (chain.is_last_resort and each.is_person)]
+    names = (person for name in (*route.notify, *route.then) for person in routing.names_of(name, now))
+    is_for_people = any(routing.named[name].is_person for name in names)
+    return {
+        name
+        for each in recipients
+        for name in each.channels
+        if each.is_person or not is_for_people or routing.channels[name].keeps_incidents
+    }
+
+
+def unreachable_at(
+    routing: Routing, route: Route, chain: Chain, pages: Sequence[QueuedPage], now: datetime
+) -> datetime | None:
+    """Return when a chain counts as having reached nobody, or None if a page has arrived or may still arrive."""
+    needed = needed_channels(routing, route, chain, now)
+    if not needed:
+        return now
+    own = [each for each in pages if each.channel in needed]
+    failed = {each.channel: each.failed_at for each in own if each.failed_at}
+    if needed != failed.keys() or any(each.delivered_at for each in own):
+        return None
+    last = max(failed.values())
+    return last + RETRIES_FIRST if last <= now else now  # the clock may have been set back
+
+
+def fallback_chain(routing: Routing, chain: Chain, alert: RouteCriteria, now: datetime) -> Chain:
+    """Return the chain that is paged if a route's own chain reaches nobody.
+
+    It leaves out the people in that chain. If there is no other admin and nobody else is on call, it has everybody.
+    """
+    paged = {each for step in chain.steps for each in step}
+    first = _reachable(admins(routing, alert.established_services), paged)
+    second = _reachable(on_call(routing, now), {*paged, *first})
+    steps = tuple(step for step in (first, second) if step)
+    people = (each for each in routing.named.values() if each.is_person)
+    return Chain(steps or (_reachable(people, paged),), chain.wait, rounds=None)
+
+
+def admins(routing: Routing, services: Sequence[str] = ()) -> list[Recipient]:
+    """Return the people who administer all services, or one of the given ones."""
+    directory = routing.directory
+    names = (each.name for each in directory.accounts() if each.rights.has("administer", services))
+    return [person for name in names if (person := directory.anybody(name))]
+
+
+def on_call(routing: Routing, now: datetime) -> list[Recipient]:
+    """Return the people who are on call in a schedule, or whom a route pages first."""
+    if routing.file is None:
+        return []
+    names = dict.fromkeys((*routing.file.schedules, *(name for route in routing.file.routes for name in route.notify)))
+    return [each for name in names for each in routing.recipients_of(name, now) if each.is_person]
+
+
+def _reachable(people: Iterable[Recipient], besides: Collection[Recipient]) -> Step:
+    return tuple(dict.fromkeys(each for each in people if each.is_reachable and each not in besides))

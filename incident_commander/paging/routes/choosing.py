@@ -1,0 +1,66 @@
+"""Chooses the routes that an alert takes.
+
+An alert takes the first route that matches it. If that choice depends on a synonym or on a new name for its service,
+the alert also takes the route that it would take without that, so that being understood better never costs a page.
+"""
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+
+from ...domain.alert import URGENT
+from ..matching import ENVIRONMENTS, SERVICES, RouteCriteria
+from .routing_file import Route
+
+
+def routes_for(routes: Sequence[Route], alert: RouteCriteria, now: datetime) -> tuple[Route, ...]:
+    """Return the routes that an alert takes, in the order of the file. A mute is returned only if nothing else is."""
+    first = next((number for number, each in enumerate(routes) if each.covers(alert, now)), None)
+    if first is None:
+        return ()
+    chosen, later = routes[first], routes[first + 1 :]
+    others = (*_exact_route(chosen, later, alert, now), *_routes_of_each_name(chosen, routes, alert, now))
+    paging: dict[str, Route] = {}
+    for each in (chosen, *others):
+        if not each.mutes:
+            paging.setdefault(each.key, each)
+    return tuple(paging.values()) or (chosen,)
+
+
+def _exact_route(chosen: Route, later: Sequence[Route], alert: RouteCriteria, now: datetime) -> Iterator[Route]:
+    """Yield the first of the later routes that matches exactly, if the chosen route matches only by a synonym."""
+    inexact = {each.label for each in chosen.alert_matchers if not each.matches_exactly(alert)}
+    if inexact & {SERVICES, ENVIRONMENTS}:
+        # Version 0.3 compared these two keys exactly, so it sent this alert to a later route, even to the last one.
+        candidates = iter(later)
+    elif inexact:
+        candidates = (each for each in later if each.alert_matchers)
+    elif alert.environment_labels and _has_environment(chosen) and not _spells_environment(chosen, alert):
+        candidates = (each for each in later if _spells_environment(each, alert))
+    else:
+        return
+    for route in candidates:
+        if route.covers(alert, now) and all(each.matches_exactly(alert) for each in route.alert_matchers):
+            yield route
+            return
+
+
+def _has_environment(route: Route) -> bool:
+    return any(each.label == ENVIRONMENTS for each in route.alert_matchers)
+
+
+def _spells_environment(route: Route, alert: RouteCriteria) -> bool:
+    """Return whether a route's `environments` has the alert's environment as its sender spelled it."""
+    return not set(route.environments or ()).isdisjoint(alert.environment_labels)
+
+
+def _routes_of_each_name(
+    chosen: Route, routes: Sequence[Route], alert: RouteCriteria, now: datetime
+) -> Iterator[Route]:
+    """Yield the routes that an urgent alert takes under the former and under the present name of its service."""
+    if alert.severity not in URGENT or chosen.mutes or alert.services == alert.established_services:
+        return
+    yield from routes_for(routes, alert.named(alert.established_services), now)
+    # A mute matches only the former name. A route for all services was never written for the present one.
+    for route in routes_for([each for each in routes if not each.mutes], alert.named(alert.services), now):
+        if route.names_services:
+            yield route

@@ -1,0 +1,181 @@
+"""Lists everybody who can be notified, with their channels and the rights of their accounts."""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import timedelta
+
+from ...access.rights import Rights
+from ..channels.channel import Channel, channels_of
+from .routing_file import RoutingFile
+
+
+@dataclass(frozen=True, slots=True)
+class Contact:
+    """The channels on which one recipient is notified at the same time.
+
+    `after` is the delay between the recipient's previous notification and this notification.
+    """
+
+    channels: tuple[str, ...]
+    after: timedelta = timedelta()
+
+
+@dataclass(frozen=True, slots=True)
+class Recipient:
+    """A person or a shared channel that can be notified.
+
+    Only a person can have several contacts, such as a push notification, then an SMS, and then a call.
+    """
+
+    name: str
+    contacts: tuple[Contact, ...]
+    is_person: bool
+
+    @property
+    def is_reachable(self) -> bool:
+        """Whether the recipient has a channel."""
+        return bool(self.contacts[0].channels)
+
+    @property
+    def channels(self) -> tuple[str, ...]:
+        return tuple(channel for contact in self.contacts for channel in contact.channels)
+
+
+@dataclass(frozen=True, slots=True)
+class Account:
+    """What paging needs to know about an account.
+
+    Attributes:
+        rights: What the account's roles allow.
+        has_joined: Whether the person has accepted their invitation, and so can sign in.
+        channel_state: A value that changes whenever the account's own channels change.
+        make_channels: Creates new objects for those channels.
+    """
+
+    name: str
+    rights: Rights
+    has_joined: bool = True
+    channel_state: object = None
+    make_channels: Callable[[], Sequence[Channel]] = field(default=tuple, compare=False)
+
+
+_NO_ACCOUNT = Account("", Rights())
+
+
+@dataclass(frozen=True, slots=True)
+class _Source:
+    """Everything from which a recipient's channels are created.
+
+    Attributes:
+        contacts: The URLs of each contact, with its delay.
+        channel_state: See `Account`.
+    """
+
+    is_person: bool
+    contacts: tuple[tuple[Sequence[str], timedelta], ...]
+    channel_state: object = None
+
+
+@dataclass(frozen=True, slots=True)
+class _Entry:
+    source: _Source
+    recipient: Recipient
+    channels: Sequence[Channel]
+
+
+class Directory:
+    """The recipients of one routes file. A directory never changes, so it can be created in another thread.
+
+    Args:
+        earlier: Directories whose channels are reused if they have not changed, because creating a channel is slow.
+
+    Attributes:
+        named: The people and shared channels in the routes file, by name.
+        unlisted: The accounts that have channels of their own but no person in the routes file, by name.
+        channels: The channels of all these recipients, by name.
+
+    Raises:
+        BadChannel: Apprise does not support a URL in the file.
+    """
+
+    def __init__(
+        self, file: RoutingFile | None = None, accounts: Iterable[Account] = (), earlier: Iterable["Directory"] = ()
+    ) -> None:
+        self._accounts = {each.name.casefold(): each for each in accounts}
+        self._people = file.people if file else {}
+        self._entries: dict[str, _Entry] = {}
+        people = list(reversed(self._people.items()))  # of several people with one name, the first is found
+        self._by_account = {person.account.casefold(): name for name, person in people if person.account}
+        self._by_alias = {alias.casefold(): name for name, person in people for alias in (name, *person.names)}
+        known = tuple(each._entries for each in earlier)
+        self.named = self._add_file(file, known) if file else {}
+        self.unlisted = self._add_unlisted(known) if file else {}
+        self.channels = {channel.name: channel for each in self._entries.values() for channel in each.channels}
+
+    def person(self, *names: str) -> Recipient | None:
+        """Return the person in the routes file who has one of these names or accounts, or None. Case is ignored."""
+        folded = [name.casefold() for name in names]
+        found = (
+            *(name for name in names if name in self._people),
+            *(self._by_account[name] for name in folded if name in self._by_account),
+            *(self._by_alias[name] for name in folded if name in self._by_alias),
+        )
+        return self.named[found[0]] if found else None
+
+    def anybody(self, *names: str) -> Recipient | None:
+        """Return the person with one of these names, even if only their account has channels, or None."""
+        return self.person(*names) or self.unlisted.get((self.account_of(*names) or _NO_ACCOUNT).name)
+
+    def account_of(self, *names: str) -> Account | None:
+        """Return the account of the person with one of these names, or None if they have none."""
+        if (person := self.person(*names)) is not None:
+            listed = self._people[person.name]
+            names = (listed.account,) if listed.account else (person.name, *listed.names)
+        return next((self._accounts[name.casefold()] for name in names if name.casefold() in self._accounts), None)
+
+    def accounts(self) -> Iterable[Account]:
+        """Return all accounts whose access has not been revoked."""
+        return self._accounts.values()
+
+    def _add_file(self, file: RoutingFile, known: Sequence[Mapping[str, _Entry]]) -> dict[str, Recipient]:
+        named = {}
+        for name, person in file.people.items():
+            account = self._accounts.get(person.account.casefold(), _NO_ACCOUNT)
+            contacts = ((person.notify, timedelta()), *((each.notify, each.after) for each in person.then))
+            named[name] = self._add(name, _Source(True, contacts, account.channel_state), account, known)
+        for name, urls in file.channels.items():
+            named[name] = self._add(name, _Source(False, ((urls, timedelta()),)), _NO_ACCOUNT, known)
+        return named
+
+    def _add_unlisted(self, known: Sequence[Mapping[str, _Entry]]) -> dict[str, Recipient]:
+        return {
+            each.name: self._add(each.name, _Source(True, (((), timedelta()),), each.channel_state), each, known)
+            for each in self.accounts()
+            if each.channel_state is not None and each.name not in self.named and self.person(each.name) is None
+        }
+
+    def _add(self, name: str, source: _Source, account: Account, known: Sequence[Mapping[str, _Entry]]) -> Recipient:
+        unchanged = (entries[name] for entries in known if name in entries and entries[name].source == source)
+        self._entries[name] = next(unchanged, None) or _create(name, source, account.make_channels())
+        return self._entries[name].recipient
+
+
+def first_channels(recipients: Iterable[Recipient]) -> tuple[str, ...]:
+    """Return the channels on which the recipients are notified first. These channels also receive updates."""
+    return tuple(channel for each in recipients for channel in each.contacts[0].channels)
+
+
+def _create(name: str, source: _Source, personal: Sequence[Channel]) -> _Entry:
+    """Create a recipient and its channels. The `personal` channels join its first contact."""
+    all_urls = [url for urls, _ in source.contacts for url in urls]
+    made = iter(channels_of(all_urls, f"correct {name!r} in IC_NOTIFY_FILE"))
+    contacts: list[Contact] = []
+    channels: list[Channel] = []
+    for urls, after in source.contacts:
+        own = [*(next(made) for _ in urls), *(() if contacts else personal)]
+        for channel in own:
+            channel.name, channel.person = f"{name}: {channel.name}", name if source.is_person else ""
+            channel.is_later_contact = bool(contacts)
+        channels += own
+        contacts.append(Contact(tuple(channel.name for channel in own), after))
+    return _Entry(source, Recipient(name, tuple(contacts), source.is_person), channels)

@@ -1,0 +1,53 @@
+"""An approval request goes to somebody who can answer it."""
+
+from datetime import timedelta
+
+import pytest
+
+from incident_commander.domain.plan import ApprovalRequest
+from incident_commander.store.manual_changes import append
+
+from .outage import SCALE
+from .team import team
+
+ROUTES = 'routes = [{ services = "db", notify = "dba" }, { notify = "ana", then = "ben" }]'
+WAITING = "ana: CRITICAL, waiting for an approver"
+
+
+def asked(name):
+    return f"{name}: CRITICAL, needs your approval"
+
+
+async def request_approval(shop):
+    incident = await shop.incident("Errors")
+    request = ApprovalRequest(plan=SCALE.digest, expires_at=shop.now + timedelta(hours=1), reason="policy asks")
+    async with shop.database.write() as unit:
+        await unit.incidents.update(incident.updated({"status": "awaiting_approval"}))
+        for kind, payload in (
+            ("plans.proposed", {"plans": [SCALE.model_dump(mode="json")]}),
+            ("approval.requested", request.model_dump(mode="json")),
+            ("incident.status_changed", {"from": incident.status, "to": "awaiting_approval", "reason": "so"}),
+        ):
+            await append(unit, incident.id, kind, "response", payload)
+    return await shop.settle()
+
+
+@pytest.mark.parametrize(
+    ("roles", "expected"),
+    [
+        ({}, [asked("ana")]),
+        ({"ana": "approver", "ben": "approver"}, [asked("ana")]),
+        ({"ana": "responder", "ben": "approver", "dba": "approver"}, [WAITING, asked("ben")]),
+        ({"ana": "approver:db", "dba": "approver:checkout", "cy": "admin"}, [WAITING, asked("dba")]),
+        ({"ana": "responder", "ben": "approver:db", "cy": "admin"}, [WAITING, asked("cy")]),
+    ],
+)
+async def test_the_nearest_approver_is_asked_once_if_the_person_on_call_may_not_approve(tmp_path, roles, expected):
+    async with team(tmp_path, ROUTES) as shop:
+        await shop.give_roles(**roles)
+        await shop.fire("Errors")
+        await shop.acknowledge("Errors")
+        assert await request_approval(shop) == expected
+        body = [each for each in shop.attempts if each.to == "ana"][-1].message.body
+        assert ("the request was also sent to" in body) == (len(expected) > 1)
+        assert await shop.wait(600) == []

@@ -1,0 +1,106 @@
+"""If a route reaches nobody, the admins are paged, then everybody on call, and the installation reports an outage."""
+
+import pytest
+
+from incident_commander.access.accounts import Accounts
+from incident_commander.domain.settings import Settings
+from incident_commander.paging.personal.service import PersonalChannels
+from incident_commander.paging.reachability import REACHES_NOBODY
+from incident_commander.views.dashboard.health import health_summary
+
+from .team import team
+
+ROUTES = """
+routes = [
+  { severities = "medium", notify = "chat" },
+  { services = "batch", notify = [] },
+  { services = "db", notify = "dba" },
+  { notify = "ana", take_within_minutes = 5 },
+]
+"""
+ONLY_ANA = 'people.ana.notify = []\nchannels.chat = "json://chat.example"\n'
+TOLD = "chat: CRITICAL"
+
+
+def fallback(*people):
+    return [f"{name}: CRITICAL, nobody else can be reached" for name in people]
+
+
+async def notifications_row(shop):
+    return (await shop.notifications.state())[0]
+
+
+async def test_the_admins_are_paged_then_everybody_on_call_until_somebody_acknowledges(tmp_path):
+    async with team(tmp_path, ROUTES) as shop:
+        await shop.give_roles(cy="admin", ben="responder")
+        shop.down = {"ana"}
+        assert await shop.fire("Errors") == []
+        assert await shop.wait(20) == [TOLD, *fallback("cy")]
+        assert ((await notifications_row(shop)).state, await shop.notifications.problem()) == ("down", "")
+        shop.start()
+        await shop.give_roles(cy="admin")
+        assert [await shop.wait(300) for _ in range(3)] == [fallback("dba"), fallback("cy"), fallback("dba")]
+        assert await shop.acknowledge_for_team("Errors", "dba") == await shop.wait(3600) == []
+        assert (await notifications_row(shop)).state == "ok"
+
+
+async def test_one_failed_request_wakes_nobody_else(tmp_path):
+    async with team(tmp_path, ROUTES) as shop:
+        await shop.give_roles(cy="admin")
+        shop.down = {"ana"}
+        await shop.fire("Errors")
+        shop.down = set()
+        assert [await shop.wait(seconds) for seconds in (5, 60)] == [["ana: CRITICAL, needs you"], []]
+
+
+async def test_without_anybody_to_page_the_chat_is_told_once_and_the_heartbeat_stops(tmp_path):
+    async with team(
+        tmp_path, '[[routes]]\nseverities = "medium"\nnotify = "chat"\n[[routes]]\nnotify = "ana"', people=ONLY_ANA
+    ) as shop:
+        row = await notifications_row(shop)
+        assert (row.state, health_summary([row]).emergency) == ("down", REACHES_NOBODY)
+        assert "Nobody else can be reached either" in await shop.notifications.problem()
+        assert await shop.fire("Secret", service="payroll") == [TOLD]
+        message = shop.attempts[-1].message
+        assert not {"Secret", "payroll", "/api/ack/", "inc-"} & {*message.subject.split(), *message.body.split()}
+        assert (message.footer, "inc-" in message.body + message.link) == ("", False)
+        assert await shop.fire("Errors", cluster="other") == []
+        shop.start()
+        assert await shop.wait(3600) == await shop.fire("More", service="search", cluster="third") == []
+        for each in ("Secret", "Errors", "More"):
+            await shop.acknowledge(each)
+        assert await shop.fire("Later", service="wiki", cluster="fourth") == [TOLD]
+
+
+async def test_an_admin_who_is_not_in_the_routes_is_paged_on_their_own_channel(tmp_path):
+    async with team(tmp_path, '[[routes]]\nnotify = "ana"', people=ONLY_ANA) as shop:
+        personal = PersonalChannels(shop.database, shop.notifications.routing, Settings())
+        await Accounts(shop.database).invite("Zoe", "admin", "setup")
+        await personal.put_template("SMS", "json://sms.example/{phone}", "setup")
+        await personal.add_address("Zoe", "SMS", "+4915112345678")
+        assert "They page Zoe instead" in (await notifications_row(shop)).detail
+        assert await shop.notifications.problem() == ""
+        assert await shop.fire("Errors") == [*fallback("SMS"), TOLD]
+        assert "/api/ack/" in next(each.message.link for each in shop.attempts if each.to == "SMS")
+        assert await shop.acknowledge_for_team("Errors", "Zoe") == await shop.wait(3600) == []
+
+
+async def test_many_lost_pages_reach_the_admin_as_one_message(tmp_path):
+    async with team(tmp_path, ROUTES) as shop:
+        await shop.give_roles(cy="admin")
+        shop.down = {"ana"}
+        for number in range(8):
+            await shop.post(f"Errors{number}", service=f"shop{number}", env=f"place{number}")
+        await shop.settle()
+        assert await shop.wait(20) == [TOLD, "cy: CRITICAL"]
+        assert "8 incidents" in next(each.message.subject for each in shop.attempts if each.to == "cy")
+
+
+@pytest.mark.parametrize(("severity", "service"), [("critical", "batch"), ("medium", "checkout")])
+async def test_neither_a_mute_nor_a_lost_warning_pages_the_fallback(tmp_path, severity, service):
+    async with team(tmp_path, ROUTES) as shop:
+        await shop.give_roles(cy="admin")
+        assert (await notifications_row(shop)).state == "ok"
+        shop.down = {"chat"}
+        assert await shop.fire("Errors", severity, service) == await shop.wait(60) == []
+        assert (await notifications_row(shop)).state != "down"
