@@ -119,14 +119,41 @@ class PersonalChannels:
             self._key = key
         return self._key.for_browsers
 
-    async def add_device(self, account: str, name: str, subscription: Subscription) -> None:
-        """Add a push device. It replaces a device with the same subscription, and an expired one with the same name."""
+    def accepts(self, subscription: Subscription) -> bool:
+        """Return whether a subscription is valid and belongs to a push service that is allowed."""
+        try:
+            subscription.check(self._settings.push_services)
+        except BadChannel:
+            return False
+        return True
+
+    async def add_device(
+        self, account: str, name: str, subscription: Subscription, replaces: Device | None = None
+    ) -> str:
+        """Add a push device, and return its name, which gets a number if it is already taken.
+
+        Besides `replaces`, it replaces a device with the same subscription, and an expired one with the same name.
+        """
         subscription.check(self._settings.push_services)
         device = Device(_name(name), subscription)
         async with self._change() as (unit, stored):
+            if replaces is not None:
+                await _remove(unit, stored, account, replaces, account, "replaced")
             taken = {each.name for each in _working(await stored.entries(account)) if each.id != device.id}
             names = (device.name, *(f"{device.name} {number}" for number in range(2, MOST_CHANNELS + 2)))
-            await _add(unit, stored, account, Device(next(each for each in names if each not in taken), subscription))
+            device = replace(device, name=next(each for each in names if each not in taken))
+            await _add(unit, stored, account, device)
+        return device.name
+
+    async def expire(self, account: str, device: Device) -> None:
+        """Stop paging a device whose subscription has ended. It stays listed, and its owner is notified."""
+        if not self._removes_expired:
+            return
+        async with self._change() as (unit, stored):
+            if device in await stored.entries(account):
+                await _remove(unit, stored, account, device, PAGER, "expired")
+                expired = ExpiredDevice(device.name, "its push subscription has expired")
+                await stored.put_entries(account, (*await stored.entries(account), expired))
 
     async def add_address(self, account: str, template_name: str, recipient: str) -> None:
         """Set an account's number or address on a channel template."""
@@ -206,16 +233,7 @@ class PersonalChannels:
             raise BadChannel("the push key is missing; remove the device and add it again")
         contact = f"incident-commander@{urlsplit(self._settings.resolved_public_url()).hostname}"
         sender = PushSender(self._key, contact, self._settings.push_services)
-        return PushChannel(f"push ({entry.name})", entry.subscription, sender, partial(self._expire, account, entry))
-
-    async def _expire(self, account: str, device: Device) -> None:
-        if not self._removes_expired:
-            return
-        async with self._change() as (unit, stored):
-            if device in await stored.entries(account):
-                await _remove(unit, stored, account, device, PAGER, "expired")
-                expired = ExpiredDevice(device.name, "its push subscription has expired")
-                await stored.put_entries(account, (*await stored.entries(account), expired))
+        return PushChannel(f"push ({entry.name})", entry.subscription, sender, partial(self.expire, account, entry))
 
 
 async def _add(unit: Unit, stored: Stored, account: str, entry: Entry) -> None:

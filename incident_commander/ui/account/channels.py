@@ -42,7 +42,7 @@ def channel_warnings() -> rx.Component:
             ChannelsState.person != "",
             rx.el.p("You are paged as ", rx.el.strong(ChannelsState.person), " on every channel that you add here."),
             rx.el.p(
-                "These channels get no pages yet. Ask an admin to link your account on the On call page.",
+                "You are not in the on-call routes yet. Ask an admin to link your account on the On call page.",
                 class_name="caution",
             ),
         ),
