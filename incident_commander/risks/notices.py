@@ -4,16 +4,17 @@ What was sent is stored in the transaction that queues the message, so a restart
 """
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime, timedelta, tzinfo
 
 from ..analysis.risks import headline
 from ..domain.alert import Severity
 from ..domain.hours import WeeklyHours
+from ..domain.manual import Silence
 from ..domain.risk import TrackedRisk
 from ..domain.texts.wording import counted, one_line
 from ..domain.time_slices import in_slices
-from ..paging.routes.routing import Routing
+from ..paging.routes.routing import RouteCriteria, Routing
 from ..paging.routes.routing_file import Route
 from ..paging.service import Notifications
 from ..paging.silenced import covers
@@ -43,18 +44,16 @@ async def send_notices(database: Database, notifications: Notifications, routes:
     now, routing, routes = database.now(), notifications.routing, routes or RiskRoutes()
     async with database.read() as unit:
         risks, sent = await open_risks(unit.values), await unit.values.get(_SENT) or {}
-        silences = [each for each in await active_silences(unit, now) if each.incident is None] if risks else []
+        silences = await active_silences(unit, now) if risks else ()
     routes.begin_round(routing, now)
-    may_page = routing.file is not None and any(each.page_risks_outside for each in routing.file.routes)
     teams: dict[str, tuple[Route, list[TrackedRisk]]] = {}
-    async for risk in in_slices(each for each in risks if not _is_set_aside(each, now)):
+    async for risk in in_slices(risks):
         criteria, route = routes.match(risk, "medium", routing, now)
-        if any(covers(each, criteria) for each in silences):
+        if _is_set_aside(risk, criteria, silences, now):
             continue
-        if may_page and (paged := _route_to_page(risk, routes, routing, now)):
+        if paged := _route_to_page(risk, routes, routing, now):
             await _page(database, notifications, risk, paged)
-        if risk.fix != risk.announced_fix and not risk.fix_result:
-            await _announce_fix(database, notifications, risk, route)
+        await _announce_fix(database, notifications, risk, route)
         if (day := _working_day(route, routing, now)) and sent.get(route.key) != day:
             teams.setdefault(route.key, (route, []))[1].append(risk)
     for route, own in teams.values():
@@ -62,8 +61,10 @@ async def send_notices(database: Database, notifications: Notifications, routes:
         await asyncio.sleep(BETWEEN_SUMMARIES_SECONDS)
 
 
-def _is_set_aside(risk: TrackedRisk, now: datetime) -> bool:
-    return bool(risk.dismissed_by) or (risk.snoozed_until or now) > now
+def _is_set_aside(risk: TrackedRisk, criteria: RouteCriteria, silences: Iterable[Silence], now: datetime) -> bool:
+    if risk.dismissed_by or (risk.snoozed_until or now) > now:
+        return True
+    return any(covers(each, criteria) for each in silences if each.incident is None)
 
 
 async def _summarise(
@@ -94,6 +95,8 @@ async def _page(database: Database, notifications: Notifications, risk: TrackedR
 
 async def _announce_fix(database: Database, notifications: Notifications, risk: TrackedRisk, route: Route) -> None:
     """Tell a route once that a fix which the policy started is waiting for approval."""
+    if risk.fix == risk.announced_fix or risk.fix_result:
+        return
     async with database.write() as unit:
         stored = await open_risk(unit.values, risk.id)
         fix = await unit.incidents.find(stored.fix) if stored and stored.fix else None
@@ -106,7 +109,7 @@ async def _announce_fix(database: Database, notifications: Notifications, risk: 
 
 
 def _route_to_page(risk: TrackedRisk, routes: RiskRoutes, routing: Routing, now: datetime) -> Route | None:
-    if risk.has_expired:
+    if risk.has_expired or not routes.may_page:
         return None
     if risk.paged_at or risk.defect or risk.misses or (risk.fixed_at and risk.at - risk.fixed_at < TIME_TO_SETTLE):
         return None

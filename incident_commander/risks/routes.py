@@ -17,9 +17,14 @@ _Match = tuple[RouteCriteria, Route]
 
 
 class RiskRoutes:
-    """The routes of the risks that were asked about in this round and in the one before."""
+    """The routes of the risks that were asked about in this round and in the one before.
+
+    Attributes:
+        may_page: Whether any route is paged for risks.
+    """
 
     def __init__(self) -> None:
+        self.may_page = False
         self._file: RoutingFile | None = None
         self._active: list[bool] = []
         self._earlier: dict[_Key, _Match] = {}
@@ -27,7 +32,9 @@ class RiskRoutes:
 
     def begin_round(self, routing: Routing, now: datetime) -> None:
         """Forget everything if the routes have changed, or if the hours of one have begun or ended."""
-        active = [each.applies_at(now) for each in routing.file.routes] if routing.file else []
+        routes = routing.file.routes if routing.file else ()
+        active = [each.applies_at(now) for each in routes]
+        self.may_page = any(each.page_risks_outside for each in routes)
         is_unchanged = routing.file is self._file and active == self._active
         self._earlier, self._current = self._current if is_unchanged else {}, {}
         self._file, self._active = routing.file, active

@@ -18,9 +18,10 @@ from .answers import note_request, observed_requests, observed_smtplib
 
 def observe(plugin: NotifyBase) -> None:
     """Make a plugin report its requests and their answers to `observed`."""
-    plugin.__class__ = _observed_class(type(plugin))
-    if isinstance(plugin, NotifyFCM):  # the only plugin with a helper object that sends requests
-        plugin.oauth.__class__ = _observed_class(type(plugin.oauth))
+    helpers = [plugin.oauth] if isinstance(plugin, NotifyFCM) else []  # no other plugin's helper sends requests
+    for sender in (plugin, *helpers):
+        original: type = type(sender)
+        sender.__class__ = _observed_class(original)
 
 
 class _AnyProtocol(NotifyBase):
@@ -36,7 +37,7 @@ def _observed_class(original: type) -> type:
     """Return a subclass that uses the observed clients. So do its bases, which a method may call through `super()`."""
     if original is NotifyBase:
         return _AnyProtocol
-    bases = [_observed_class(each) for each in original.__bases__ if issubclass(each, NotifyBase)]
+    bases = [_observed_class(each) for each in original.__bases__ if NotifyBase in each.__mro__]
     copies = {name: copy for name, member in vars(original).items() if (copy := _observed_member(member))}
     return type(original.__name__, (original, *bases), {"__module__": original.__module__, **copies})
 

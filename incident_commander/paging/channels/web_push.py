@@ -174,7 +174,7 @@ class PushChannel(Channel):
                     stream=True,
                 ) as response:
                     status = response.status_code
-                    return response.ok
+                    return bool(response.ok)
             except requests.RequestException:
                 return False  # `observed` has the reason
 
