@@ -10,6 +10,7 @@ from ..analysis.root_cause.reading import IncidentReading
 from ..domain.account import Resource
 from ..domain.base import ServiceName
 from ..domain.cluster import Autoscaler
+from ..domain.cluster.revisions import ends_of
 from ..domain.findings import Cure, Defect
 from ..domain.plan import ActionName, Plan
 from ..domain.telemetry import Observations
@@ -25,6 +26,8 @@ The factor is a constant, because an OOM kill does not show how much memory the 
 """
 _VARYING = re.compile(r"(?<=-)[a-z0-9]{5}\b|\d+")
 """Matches numbers and the random suffix of a pod's name."""
+_OVERRIDE_TEMPLATES = ("VerticalPodAutoscaler", "LimitRange", "Pod")
+"""The objects to correct if a pod's memory limit does not come from its template, which `raise_memory` changes."""
 _NEED_NEW_INSTANCES: frozenset[ActionName] = frozenset(("restart", "scale_out", "failover"))
 
 
@@ -43,14 +46,16 @@ def cure_for(defect: Defect) -> ActionName | None:
     if defect.rollout:
         return "rollback"
     if defect.fault == "out_of_memory":
-        return "raise_memory"
+        return None if defect.object.partition(" ")[0] in _OVERRIDE_TEMPLATES else "raise_memory"
     return "scale_out" if defect.fault == "overload" and defect.object.startswith(f"{Autoscaler.kind} ") else None
 
 
 def cures(plan: Plan, defect: Defect) -> bool:
     """Return whether a plan fixes a defect."""
     action = plan.action
-    if action is None or (action.name == "rollback" and action.arguments.get("reference") != defect.rollout):
+    if action is None:
+        return False
+    if action.name == "rollback" and ends_of(str(action.arguments.get("reference")))[0] != defect.rollout:
         return False
     if defect.account:
         return plan.cure in defect.cures

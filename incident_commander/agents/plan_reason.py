@@ -8,7 +8,14 @@ from ..domain.texts.fault_texts import cause_phrase, hypothesis_phrase
 
 
 def plan_reason(plan: Plan, diagnosis: Diagnosis | None) -> str:
-    """Describe what a plan does and which cause it should fix. If a person ordered the action, return their reason."""
+    """Describe what a plan does and which cause it should fix, followed by the plan's warnings.
+
+    If a person ordered the action, return their reason.
+    """
+    return " ".join((_purpose(plan, diagnosis), *plan.warnings))
+
+
+def _purpose(plan: Plan, diagnosis: Diagnosis | None) -> str:
     if plan.action is None:
         return "This is the right choice if nothing is wrong, or if no available action would help."
     if plan.addresses is None:

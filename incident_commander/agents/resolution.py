@@ -7,7 +7,7 @@ from ..actions.catalogue import ActionSpec, Catalogue, OutOfBounds, load_catalog
 from ..actions.settings import setting_named
 from ..analysis.anomalies.deviations import deviations_seen
 from ..analysis.call_graph import call_graph
-from ..analysis.root_cause.reading import IncidentReading
+from ..analysis.root_cause.reading import IncidentReading, reading_of
 from ..analysis.root_cause.releases import blamed_release
 from ..analysis.root_cause.volumes import Filler
 from ..analysis.words import sentence
@@ -16,7 +16,7 @@ from ..domain.base import Digest, ServiceName, Value
 from ..domain.findings import Cure, Defect, Diagnosis, Evidence, FaultKind, Hypothesis
 from ..domain.memory import Experience, Tried
 from ..domain.plan import Action, ActionName, Argument, Plan
-from ..domain.telemetry import Observations, Signal, from_epoch
+from ..domain.telemetry import Change, Observations, Signal, from_epoch
 from ..domain.texts.fault_texts import hypothesis_phrase
 from ..domain.texts.wording import NO_ACTION_HELPS, full_stop
 from .account_opinions import takes_effect
@@ -26,6 +26,7 @@ from .coverage import coverage
 from .cures import MORE_MEMORY, cure_for, defects_seen, target_of, why_useless
 from .objections import Objection, cannot_cure, objections, overrule
 from .opinions import Opinions, opinions
+from .plan_warnings import releases_after, with_warnings
 from .preference import abstain, prefer
 from .signs import RUNS_AWAY, Signs, read_signs
 from .verification import checks_for, checks_for_cure
@@ -400,7 +401,7 @@ def _plan(
     missing = own.unmet(spec.preconditions)
     if missing:
         return f"{spec.noun} was ruled out. {missing}"
-    undone = _to_roll_back(own, hypothesis) if name == "rollback" else None
+    undone = _to_roll_back(own, hypothesis, observations) if name == "rollback" else None
     if undone == "":
         return f"{spec.noun} was ruled out. No change to the configuration of {target} is suspected."
     try:
@@ -409,6 +410,8 @@ def _plan(
         undo = catalogue.undo(action)
     except OutOfBounds as error:
         return str(error)
+    if name == "rollback" and (later := _in_the_way(action, observations)):
+        return f"{spec.noun} was ruled out. It would undo the later deployment {later.reference} instead of the cause."
     relieved = (hypothesis.service, *_queues_of(hypothesis, observations))
     if name == "rollback" and (release := blamed_release(observations)) and release.service == target:
         # A release may harm only its callers.
@@ -416,7 +419,7 @@ def _plan(
     checks = checks_for(target, spec, deviations_seen(observations), observations, relieved)
     if not checks:
         return f"{spec.noun} was ruled out. No metric of {target} could show whether it worked."
-    return Plan(
+    plan = Plan(
         action=action,
         addresses=hypothesis.fault,
         undo=undo,
@@ -424,6 +427,14 @@ def _plan(
         checks=checks,
         rationale=_rationale(spec, action, hypothesis, own),
     )
+    return with_warnings(plan, observations)
+
+
+def _in_the_way(rollback: Action, observations: Observations) -> Change | None:
+    """Return a later deployment of an ECS service or a Lambda function, which go back by only one release."""
+    kinds = ("ecs_service", "lambda_function")
+    is_in_aws = any(each.service == rollback.target for state in observations.accounts for each in state.of(*kinds))
+    return next(reversed(releases_after(rollback, observations)), None) if is_in_aws else None
 
 
 def _cure(defect: Defect, hypothesis: Hypothesis, observations: Observations, catalogue: Catalogue) -> Plan | str:
@@ -434,7 +445,7 @@ def _cure(defect: Defect, hypothesis: Hypothesis, observations: Observations, ca
     spec = catalogue[name]
     if target is None:
         return f"{spec.noun} was ruled out. The name {defect.service} matches no workload, or more than one."
-    arguments: dict[str, Argument] = {"reference": defect.rollout} if name == "rollback" else {}
+    arguments: dict[str, Argument] = {"reference": target.reference_from(defect.rollout)} if name == "rollback" else {}
     if name == "raise_memory":
         template = target.workload.template
         limited = {each.name for each in template.spec.every if "memory" in each.resources.limits}
@@ -446,7 +457,7 @@ def _cure(defect: Defect, hypothesis: Hypothesis, observations: Observations, ca
         catalogue.check(action, None if spec.any_workload else observations.topology.kind_of(defect.service))
     except OutOfBounds as error:
         return str(error)
-    return Plan(
+    plan = Plan(
         action=action,
         addresses=hypothesis.fault,
         undo=catalogue.undo(action),
@@ -454,6 +465,7 @@ def _cure(defect: Defect, hypothesis: Hypothesis, observations: Observations, ca
         checks=checks_for(defect.service, spec, deviations_seen(observations), observations, defect=defect),
         rationale=f"{spec.verb} {defect.service} ({spec.summary}). {defect.what}",
     )
+    return with_warnings(plan, observations, defect)
 
 
 def _aws_cure(cure: Cure, defect: Defect, fault: FaultKind, case: Case, catalogue: Catalogue) -> Plan | str:
@@ -473,7 +485,7 @@ def _aws_cure(cure: Cure, defect: Defect, fault: FaultKind, case: Case, catalogu
             action = catalogue.action(cure.action, target, arguments)
     except OutOfBounds as error:
         return str(error)
-    return Plan(
+    plan = Plan(
         action=action,
         addresses=fault,
         undo=catalogue.undo(action),
@@ -482,18 +494,20 @@ def _aws_cure(cure: Cure, defect: Defect, fault: FaultKind, case: Case, catalogu
         rationale=f"{spec.verb} {target} ({spec.summary}). {defect.what}",
         cure=cure,
     )
+    return with_warnings(plan, observations, defect)
 
 
-def _to_roll_back(signs: Signs, hypothesis: Hypothesis) -> str:
+def _to_roll_back(signs: Signs, hypothesis: Hypothesis, observations: Observations) -> str:
     """Return the reference of the change to roll back.
 
     This is the suspected change or, if no change is suspected, the newest deployment. Return an empty string if there
-    is neither.
+    is neither. A change that was made after the first symptoms is never chosen.
     """
     named = (change for change in signs.deploys if change.reference == hypothesis.change)
     suspects = (review.change for review in signs.convicted)
     releases = (change for change in signs.deploys if change.kind == "deploy")
-    return next((change.reference for change in (*named, *suspects, *releases)), "")
+    first = reading_of(observations).first_alerted
+    return next((change.reference for change in (*named, *suspects, *releases) if not first.precede(change)), "")
 
 
 def _rationale(spec: ActionSpec, action: Action, hypothesis: Hypothesis, signs: Signs) -> str:

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from ..domain.base import ServiceName
 from ..domain.cluster import ClusterState, Pod, StoredRevision, Workload
-from ..domain.cluster.revisions import Revision, history, same_release
+from ..domain.cluster.revisions import Revision, history, reference_to, same_release
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +49,12 @@ class Running:
         """The stored revisions that belong to a different release than the current one, oldest first."""
         revisions = history(self.workload, self.state.of(StoredRevision))
         return [each for each in revisions if not same_release(each.template, self.workload.spec.template)]
+
+    def reference_from(self, rollout: str) -> str:
+        """Return the reference with which a rollback undoes a rollout and every release since then."""
+        revisions = history(self.workload, self.state.of(StoredRevision))
+        is_replaced = any(each.reference == rollout for each in self.earlier)
+        return reference_to(rollout, revisions[-1].reference) if is_replaced else rollout
 
 
 def running(clusters: Sequence[ClusterState], service: ServiceName) -> Running | None:

@@ -2,11 +2,17 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from datetime import datetime, timedelta
 from functools import cached_property
 from typing import Literal
 
+from pydantic import Field
+
 from .base import ServiceName, UtcDatetime, Value
 from .texts.secret_patterns import HIDDEN
+
+_SKEW = timedelta(seconds=30)
+"""How far the clocks of AWS and of this server may differ."""
 
 LinkKind = Literal["calls", "consumes", "delivers", "dead_letters", "part", "uses"]
 """How a resource is related to another one.
@@ -91,6 +97,7 @@ class Edit(Value):
     Attributes:
         at: When it was changed. It is None if the edit is part of an `ApiCall`.
         is_exact: Whether `at` is exact. If not, it is the last time at which the earlier value was read.
+        seen_at: When the new value was first seen, if it comes from a reading or from an earlier call in CloudTrail.
     """
 
     setting: str
@@ -98,6 +105,7 @@ class Edit(Value):
     after: str | None = None
     at: UtcDatetime | None = None
     is_exact: bool = True
+    seen_at: UtcDatetime | None = Field(default=None, exclude_if=lambda at: at is None)
 
     @property
     def text(self) -> str:
@@ -112,6 +120,17 @@ class Edit(Value):
         return f"{self.setting} to {after}" if after and after != HIDDEN else self.setting
 
 
+class ManagedBy(Value):
+    """The tool that writes a resource from code, and therefore may undo a change that is not made in that code.
+
+    Attributes:
+        through: The object in which the tool keeps the resource, such as `stack shop`. Empty if it is unknown.
+    """
+
+    tool: str
+    through: str = ""
+
+
 class ApiCall(Value):
     """The content of a change in an AWS account.
 
@@ -120,6 +139,7 @@ class ApiCall(Value):
         mentions: The identifiers of the resources that it refers to, the changed resource first.
         resource: The ID of the changed resource, if its state was read.
         error: The error code and message, if the call failed and therefore changed nothing.
+        tool: `Terraform` or `CloudFormation`, if one of them made the call.
     """
 
     name: str = ""
@@ -127,6 +147,7 @@ class ApiCall(Value):
     resource: str = ""
     edits: tuple[Edit, ...] = ()
     error: str = ""
+    tool: str = Field(default="", exclude_if=lambda tool: not tool)
 
 
 class Resource(Value):
@@ -162,6 +183,7 @@ class Resource(Value):
     earlier: tuple[Edit, ...] = ()
     is_current: bool = False
     is_missing: bool = False
+    managed_by: ManagedBy | None = Field(default=None, exclude_if=lambda manager: manager is None)
 
     @property
     def label(self) -> str:
@@ -179,6 +201,17 @@ class Resource(Value):
         """Return the value that a setting had before its present one, or None if that is unknown."""
         now = self.settings.get(setting, "")
         return next((e.before for e in reversed(self.earlier) if (e.setting, e.after) == (setting, now)), None)
+
+    def edit_by(self, setting: str, value: str | None, at: datetime) -> Edit | None:
+        """Return the known edit that includes a call which gave a setting a value, or None if there is none.
+
+        If several calls fell between two readings, they share one edit, whose `before` precedes all of them.
+        """
+        own = [each for each in reversed(self.earlier) if each.setting == setting]
+        same_call = (each for each in own if each.at is None and (each.seen_at, each.after) == (at, value))
+        around = (each for each in own if each.at and each.seen_at and each.at <= at <= each.seen_at)
+        same_value = (each for each in own if each.after == value and _may_be_at(each, at, self.settings))
+        return next(same_call, None) or next(around, None) or next(same_value, None)
 
     def value(self, name: str) -> str:
         """Return a setting or a status, or an empty string if the resource has neither."""
@@ -247,3 +280,10 @@ class AccountState:
     def _index(self) -> dict[str, Resource]:
         aliases = {name: each for each in reversed(self.resources) for name in each.aliases}
         return aliases | {each.id: each for each in self.resources}
+
+
+def _may_be_at(edit: Edit, at: datetime, settings: dict[str, str]) -> bool:
+    """Return whether a call at some time may have made an edit, although the times do not match exactly."""
+    if edit.seen_at is None:
+        return edit.after == settings.get(edit.setting)
+    return edit.at is not None and at <= edit.seen_at + _SKEW

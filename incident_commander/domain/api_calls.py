@@ -77,6 +77,7 @@ def change_of(record: Mapping[str, JsonValue], at: datetime) -> Change | None:
         name=name,
         mentions=tuple(dict.fromkeys(_mentions(source, asked, record)))[:_MOST_MENTIONS],
         edits=tuple(each for each in edits if each.setting not in naming)[:_MOST_EDITS],
+        tool=_tool(record),
         error=code and one_line(without_secrets(f"{code}: {_text(record, 'errorMessage')}"), 600).removesuffix(":"),
     )
     owners = (*(values.get(key) for key in known.service_parameters), _text(record, "responseElements.functionArn"))
@@ -179,6 +180,13 @@ def _texts(document: JsonValue) -> Iterator[tuple[str, str]]:
 def _author(record: Mapping[str, JsonValue]) -> str:
     who = _text(record, "userIdentity.userName || userIdentity.arn || userIdentity.invokedBy")
     return one_line(who.rpartition("/")[2], 120)
+
+
+def _tool(record: Mapping[str, JsonValue]) -> str:
+    """Return the tool for infrastructure as code that made a call, or an empty string."""
+    if "cloudformation.amazonaws.com" in (_text(record, "userIdentity.invokedBy"), _text(record, "userAgent")):
+        return "CloudFormation"
+    return "Terraform" if "terraform" in f"{_text(record, 'userAgent')} {_author(record)}".lower() else ""
 
 
 def _own_name(identifier: str) -> str:

@@ -127,6 +127,7 @@ class Plan(Value):
         checks: The checks that verify the result. They are registered before the action runs, and every action has at
             least one.
         cure: The cure for an AWS defect that the action carries out, if any.
+        warnings: What an approver needs to know, such as a later change that the action overwrites.
     """
 
     action: Action | None
@@ -136,6 +137,7 @@ class Plan(Value):
     checks: tuple[Check, ...]
     rationale: str
     cure: Cure | None = Field(default=None, exclude_if=lambda cure: cure is None)
+    warnings: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
 
     @property
     def digest(self) -> Digest:

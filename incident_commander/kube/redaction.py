@@ -48,7 +48,7 @@ _READ_ANNOTATIONS = re.compile(
     r"|argocd\.argoproj\.io/(tracking-id|instance)|meta\.helm\.sh/release-name(space)?"
     r"|(kustomize|helm)\.toolkit\.fluxcd\.io/(name|namespace|revision)|org\.opencontainers\.image\.revision"
     r"|rollout\.argoproj\.io/revision(-history)?|eks\.amazonaws\.com/role-arn|karpenter\.sh/do-not-disrupt"
-    r"|cluster-autoscaler\.kubernetes\.io/safe-to-evict|downscaler/original-replicas"
+    r"|cluster-autoscaler\.kubernetes\.io/safe-to-evict|downscaler/original-replicas|vpaUpdates"
 )
 _WITH_MESSAGES = (
     "status", "conditions", "container_statuses", "init_container_statuses",

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
+from datetime import datetime
 
 from ..analysis.call_graph import reached_from
 from ..domain.account import AccountState, ApiCall, Edit, Resource
@@ -99,22 +100,36 @@ def _resource_of(change: Change, state: AccountState) -> Resource | None:
 
 
 def _described(resource: Resource, changes: Sequence[Change], window: Window, source: str) -> Iterator[Change]:
-    unclaimed = list({each.setting: each for each in resource.earlier if each.at and each.at >= window.start}.values())
-    calls = [each.call or ApiCall() for each in changes]
-    named = {resource.setting_called(edit.setting) for call in calls if not call.error for edit in call.edits}
-    unclaimed = [each for each in unclaimed if each.setting not in named or each.setting.endswith("Version")]
-    for change, call in zip(changes, calls, strict=True):
-        edits = [_with_before(each, resource) for each in call.edits]
-        known = {each.setting for each in edits}
-        revised = [each for each in resource.earlier if each.setting not in known and _is_of(each, change, call)]
-        unclaimed = [each for each in unclaimed if each.setting not in {*known, *(edit.setting for edit in revised)}]
-        edits = [each for each in edits if each.setting != "taskDefinition" or not revised]
-        edits += {each.setting: each.updated({"at": None, "is_exact": True}) for each in revised}.values()
-        content = call.updated({"resource": resource.id, "edits": tuple(edits)})
-        summary = summary_of(content, resource.label) if call.name or edits else change.summary
-        yield change.updated({"call": content, "summary": summary})
-    for at in sorted({each.at for each in unclaimed if each.at and not _SCALED.search(each.setting)}):
-        own = [each for each in unclaimed if each.at == at and not _SCALED.search(each.setting)]
+    calls = [each.call for each in changes if each.call and not each.call.error]
+    named = {resource.setting_called(edit.setting) for call in calls for edit in call.edits}
+    # What a reading found belongs to the call that names the setting, and not to other calls around that time.
+    unnamed = [each for each in resource.earlier if each.is_exact or each.setting not in named]
+    described = [_with_edits(change, resource, unnamed) for change in changes]
+    claimed = {edit.setting for each in described if each.call for edit in each.call.edits}
+    claimed |= {name for name in named if name and not name.endswith("Version")}
+    recent = (each for each in resource.earlier if each.at and each.at >= window.start and each.setting not in claimed)
+    unclaimed = {(each.setting, each.after): each for each in recent if not _SCALED.search(each.setting)}
+    yield from described
+    yield from _without_call(resource, [*unclaimed.values()], source)
+
+
+def _with_edits(change: Change, resource: Resource, earlier: Sequence[Edit]) -> Change:
+    """Return a change with its resource, its settings' earlier values, and the edits that its request does not show."""
+    call = change.call or ApiCall()
+    edits = [_with_before(each, resource, change.at) for each in call.edits]
+    known = {each.setting for each in edits}
+    revised = {each.setting: each for each in earlier if each.setting not in known and _is_of(each, change, call)}
+    edits = [each for each in edits if each.setting != "taskDefinition" or not revised]
+    edits += (each.updated({"at": None, "is_exact": True, "seen_at": None}) for each in revised.values())
+    content = call.updated({"resource": resource.id, "edits": tuple(edits)})
+    summary = summary_of(content, resource.label) if call.name or edits else change.summary
+    return change.updated({"call": content, "summary": summary})
+
+
+def _without_call(resource: Resource, edits: Sequence[Edit], source: str) -> Iterator[Change]:
+    """Yield a change for each time at which settings changed without a known API call."""
+    for at in sorted({each.at for each in edits if each.at}):
+        own = [each for each in edits if each.at == at]
         content = ApiCall(resource=resource.id, edits=tuple(each.updated({"at": None}) for each in own))
         release = resource.value("deployment") if own[0].is_exact else ""
         yield Change(
@@ -123,12 +138,12 @@ def _described(resource: Resource, changes: Sequence[Change], window: Window, so
         )  # fmt: skip
 
 
-def _with_before(edit: Edit, resource: Resource) -> Edit:
-    """Return an edit under the setting's own name, with its earlier value if it is the one that is still in effect."""
+def _with_before(edit: Edit, resource: Resource, at: datetime) -> Edit:
+    """Return an edit under the setting's own name, with the value that it replaced if AWS shows that."""
     if (name := resource.setting_called(edit.setting)) is None:
         return edit
-    before = resource.previous(name) if resource.settings[name] == edit.after else None
-    return edit.updated({"setting": name, "before": before})
+    known = resource.edit_by(name, edit.after, at)
+    return edit.updated({"setting": name, "before": known.before if known else None})
 
 
 def _is_of(edit: Edit, change: Change, call: ApiCall) -> bool:
@@ -136,5 +151,7 @@ def _is_of(edit: Edit, change: Change, call: ApiCall) -> bool:
     if edit.at is None or call.error or _SCALED.search(edit.setting):
         return False
     if change.kind != "deploy" and call.name not in ("", "UpdateFunctionConfiguration"):
+        return False
+    if edit.seen_at and (change.at - edit.seen_at).total_seconds() > _SAME_SECONDS:
         return False
     return abs((change.at - edit.at).total_seconds()) <= _SAME_SECONDS or (not edit.is_exact and edit.at <= change.at)

@@ -3,6 +3,8 @@
 from collections.abc import Sequence
 from typing import Literal
 
+from pydantic import Field
+
 from ..actions.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
 from ..agents.plan_reason import plan_reason
 from ..domain.base import Digest, IncidentId, UtcDatetime, Value
@@ -30,6 +32,7 @@ class PendingApproval(Value):
     Attributes:
         plan: The digest of the plan, which the answer must include.
         defect: The defect in a Kubernetes cluster, if that is the cause.
+        warnings: Which later change the action overwrites, and which tool may undo it. `rationale` ends with them too.
         reason: Why approval is needed.
         disagreement: Both conclusions, if a model disagrees with the agents. `disagreement_key` identifies the model's.
         approvers: Who may answer. If empty, any operator may answer.
@@ -49,6 +52,7 @@ class PendingApproval(Value):
     text: str
     rationale: str
     defect: str = ""
+    warnings: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
     undo: str
     irreversible: bool
     arguments: tuple[ArgumentField, ...]
@@ -87,6 +91,7 @@ def pending_approval(
         text=text.plan_text(plan),
         rationale=plan_reason(plan, diagnosis),
         defect=diagnosis.defect.what if diagnosis and diagnosis.defect else "",
+        warnings=plan.warnings,
         undo=text.action_text(undo) if undo else "",
         irreversible=undo is None,
         arguments=_fields(plan, catalogue),

@@ -6,6 +6,7 @@ from typing import Self
 
 from ..actions.catalogue import Catalogue, OutOfBounds
 from ..agents.cures import MORE_MEMORY, cure_for
+from ..agents.plan_warnings import with_warnings
 from ..agents.resolution import tell_a_person
 from ..agents.verification import guards_for_risk
 from ..domain.ballot import Round, Tally
@@ -43,8 +44,9 @@ class RiskStages(Stages):
         if plan is None or plan.action is None:
             await context.set_status("escalated", "The action that would remove this risk is no longer set up.")
             return "stop"
-        guards = guards_for_risk(plan.action.target, (await self._case(context)).observations)
-        plans = [plan.updated({"checks": (*plan.checks, *guards)}), tell_a_person()]
+        seen = (await self._case(context)).observations
+        checks = (*plan.checks, *guards_for_risk(plan.action.target, seen))
+        plans = [with_warnings(plan.updated({"checks": checks}), seen, risk.defect if risk else None), tell_a_person()]
         await context.note("plans.proposed", "resolution", {"plans": plans})
         return "go_on"
 

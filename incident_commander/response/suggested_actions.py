@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from ..actions.catalogue import Catalogue, OutOfBounds
+from ..analysis.first_symptoms import FirstSymptoms, alert_spans
 from ..domain.model_investigation import SuggestedCause
 from ..domain.plan import Action, ActionName, Argument
 from ..domain.ports import Environment
@@ -32,6 +33,8 @@ def _fitting(
     cause: SuggestedCause, seen: Observations, catalogue: Catalogue
 ) -> Iterator[tuple[ActionName, dict[str, Argument]]]:
     releases = [each for each in seen.changes if each.service == cause.service and each.kind in ("deploy", "config")]
+    first = FirstSymptoms(alert_spans(seen.alerts, seen))
+    releases = [each for each in releases if not first.precede(each)]
     releases.sort(key=lambda each: (_is_cited(each, cause), each.at), reverse=True)
     if releases and (_is_cited(releases[0], cause) or cause.fault in ("bad_deploy", "bad_config")):
         yield "rollback", {"reference": releases[0].reference}

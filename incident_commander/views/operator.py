@@ -120,9 +120,10 @@ class QuarantineRow(Value):
 
 
 def approval_row(asked: PendingApproval) -> ApprovalRow:
-    """Return an approval request, formatted for display."""
+    """Return an approval request, formatted for display. Its warnings move to `effect`, which is always in view."""
+    warnings = " ".join(asked.warnings)
     return ApprovalRow(
-        effect=side_effect(asked.action, asked.target),
+        effect=f"{warnings} {side_effect(asked.action, asked.target)}".strip(),
         agreement=text.full_stop(asked.votes.partition(":")[0]),
         incident_id=asked.incident_id,
         title=asked.title,
@@ -131,7 +132,7 @@ def approval_row(asked: PendingApproval) -> ApprovalRow:
         plan=asked.plan,
         action=text.words(asked.action),
         text=asked.text,
-        rationale=asked.rationale,
+        rationale=asked.rationale.removesuffix(warnings).strip(),
         undo=asked.undo,
         irreversible=asked.irreversible,
         may_cover_class=asked.action != "restore_setting",

@@ -6,7 +6,16 @@ from datetime import UTC, datetime
 
 from ...domain.base import JsonObject
 from ...domain.cluster import Pod, StoredRevision, Template, Workload
-from ...domain.cluster.revisions import RESTARTED, Revision, digest, history, restarted, same_release, stored_in
+from ...domain.cluster.revisions import (
+    RESTARTED,
+    Revision,
+    digest,
+    ends_of,
+    history,
+    restarted,
+    same_release,
+    stored_in,
+)
 from ...domain.plan import Action
 from ..aws.operation import number, refuse_forward
 from ..journal import Impossible, Progress
@@ -55,19 +64,18 @@ class RollBack(Rollout):
     async def aim(self, found: Workload, action: Action) -> tuple[JsonObject, str]:
         refuse_forward(action)
         self.require_rolling(found)
-        revisions, reference = await self._history(found), str(action.arguments["reference"])
-        release = [each for each in revisions if _is_named(each, reference)]
-        if not release:
-            known = ", ".join(each.reference for each in revisions) or "none"
-            raise Impossible(f"{self.target.id} has no revision {reference!r}; its revisions are {known}")
-        if not same_release(release[-1].template, found.spec.template):
-            raise Impossible(f"{reference} is no longer the release of {self.target.id}; a person must decide")
+        revisions = await self._history(found)
+        reference, newest = ends_of(str(action.arguments["reference"]))
+        release = self._named(revisions, reference)
+        if not same_release(self._named(revisions, newest)[-1].template, found.spec.template):
+            raise Impossible(f"{newest} is no longer the release of {self.target.id}; a person must decide")
+        undone = (release[-1].template, found.spec.template)
         earlier = [
             each
             for each in revisions
             if each.number < release[-1].number
             and each not in release
-            and not same_release(each.template, found.spec.template)
+            and not any(same_release(each.template, template) for template in undone)
         ]
         if not earlier:
             raise Impossible(f"{self.target.id} stores no release before {reference}; see its revisionHistoryLimit")
@@ -81,6 +89,12 @@ class RollBack(Rollout):
             if digest(each.template) == value["template"]:
                 return {"template": each.template}
         raise Impossible(f"{self.target.id} no longer stores the revision to restore")
+
+    def _named(self, revisions: list[Revision], reference: str) -> list[Revision]:
+        if named := [each for each in revisions if _is_named(each, reference)]:
+            return named
+        known = ", ".join(each.reference for each in revisions) or "none"
+        raise Impossible(f"{self.target.id} has no revision {reference!r}; its revisions are {known}")
 
     async def _history(self, found: Workload) -> list[Revision]:
         return history(found, await self.target.selected(StoredRevision, stored_in(self.target.resource), found))

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from ...domain.account import Resource
@@ -11,13 +11,16 @@ from ...domain.findings import Cure
 from ..clues import Clue
 from ..cluster.finding import LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
 from ..words import amount, quoted
-from .explaining import RECENT_SECONDS, blamed_for, finding_of
+from .blame import RECENT_SECONDS, Blamed, blamed_for_state
+from .explaining import as_response, finding_of
 from .signatures import Reach, Signature
 from .view import DETAIL, LAG_SECONDS, LEAD_SECONDS, Account, Logged
 
 ANY_ERROR = re.compile(r"\w*(?:Error|Exception)\b|(?i:fatal|panic|failed|error)")
 _LONGEST_QUOTE = 320
 _GROWN = 1.5
+_DRAINS_SECONDS = 120.0
+"""How long the metrics of a resource may still show work after it was switched off."""
 _RECONNECTS_SECONDS = 120.0
 """A client that still fails this long after a failover is not going to reconnect by itself."""
 
@@ -43,64 +46,137 @@ def blamed_service(resource: Resource, logged: Logged | None, account: Account) 
     return next(iter(ranked), None)
 
 
+@dataclass(frozen=True, slots=True)
+class _Evidence:
+    """What shows that a resource matches a signature.
+
+    Attributes:
+        impact: The log lines and metrics that show the defect's impact.
+        levels: The metrics that have reached a limit, and `limits` the placeholders for the first of them.
+        is_new: Whether the resource itself dates the defect to the time of the problem.
+    """
+
+    said: Clue | None
+    logged: Logged | None
+    impact: list[Clue]
+    levels: list[Clue]
+    limits: dict[str, str]
+    since: float
+    is_new: bool
+
+
 def _match(signature: Signature, resource: Resource, part: str, account: Account) -> Finding | None:
-    if not all(pattern.fullmatch(account.value(resource, name, part)) for name, pattern in signature.when.items()):
+    seen = _evidence(signature, resource, part, account)
+    if seen is None or not (service := blamed_service(resource, seen.logged, account)):
         return None
-    reached = [_reached(each, resource, part, account) for each in signature.reaches]
-    said = _said(signature, resource, account)
-    if not all(reached) or (signature.says and not said):
+    nearby = _nearby(signature, resource, account)
+    blamed = blamed_for_state(
+        signature, nearby if signature.raised else account.parts_of(resource), seen.since, account
+    )
+    if not _has_what_it_needs(signature, resource, seen, blamed):
         return None
-    is_bare = not (signature.when or signature.says or signature.reaches)
-    logged = _logged(signature, resource, account)
-    must_be_new = is_bare or account.began is not None
-    moved = [account.rise(resource, name, part, must_be_new=must_be_new) for name in signature.rises]
-    moved += [account.stop(resource, name, part) for name in signature.stops]
-    impact = [*([logged.clue] if logged else ()), *filter(None, moved)]
-    levels = [each[0] for each in reached if each]
-    times = [each.at for each in (*impact, *([said] if said else ()), *levels) if each.at is not None]
-    dated = _time(account.value(resource, signature.dated)) if signature.dated else None
-    if dated is not None and account.onset - LEAD_SECONDS <= dated <= account.now:
-        times.append(dated)
-    since = min((at for at in times if at >= account.onset - LEAD_SECONDS), default=min(times, default=account.onset))
-    nearby = account.parts_of(resource)
-    if signature.logged_by != "own":
-        nearby += [each for each in account.state.resources if each.service in account.callers(resource)]
-    blamed = blamed_for(signature, nearby if signature.raised else account.parts_of(resource), since, account)
-    is_prompt = blamed is not None and abs(account.onset - blamed.change.at.timestamp()) <= RECENT_SECONDS
-    has_signs = bool(signature.logs or signature.rises or signature.stops)
-    has_impact = bool(impact) or (not is_bare and (not has_signs or is_prompt or (dated or 0) in times))
-    service = blamed_service(resource, logged, account)
-    if not service or ((is_bare or signature.needs != "nothing") and has_signs and not impact):
-        return None
-    if signature.needs == "change" and not (blamed and since - blamed.change.at.timestamp() <= RECENT_SECONDS):
-        return None
-    last_said = max((each.at.timestamp() for each in resource.reports if each.at), default=0.0)
-    if signature.restarts_caller and logged and logged.until < last_said + _RECONNECTS_SECONDS:
-        return None
-    certainty = PROVEN if has_impact else LATENT
-    if has_impact and account.began is not None and since < account.onset - LEAD_SECONDS and not blamed:
-        # It was like this long before the problem.
-        certainty, since = (PROBABLE, account.onset) if service in account.alerting else (LATENT, since)
-    elif (
-        said
-        and not blamed
-        and (said.strength < 1 or (signature.is_symptom and since > account.onset + 2 * LAG_SECONDS))
-    ):
-        certainty = min(certainty, POSSIBLE if service in account.abnormal else LATENT)
-    values = {"part": part, "said": said.what if said else "", "caller": logged.service if logged else "its callers"}
-    values |= {name: value for each in reached[:1] if each for name, value in each[1].items()}
-    if signature.is_symptom and not logged and (error := account.logged([service], ANY_ERROR)):
-        impact.append(error.clue)
-    grown = list(_grown(nearby, account)) if signature.fault == "connection_pool_exhaustion" else []
-    signs, reason = (*impact, *levels), "" if blamed or not grown else grown[0][1]
+    certainty, since = _certainty(signature, service, seen, blamed, account)
+    caller = seen.logged.service if seen.logged else "its callers"
+    values = {"part": part, "said": seen.said.what if seen.said else "", "caller": caller, **seen.limits}
+    error = account.logged([service], ANY_ERROR) if signature.is_symptom and not seen.logged else None
+    grown = next(_grown(nearby, account), None) if signature.fault == "connection_pool_exhaustion" else None
     found = finding_of(
         signature, resource, service, account,
-        since=since, signs=signs, blamed=blamed, certainty=certainty, values=values, reason=reason,
+        since=since, signs=(*seen.impact, *([error.clue] if error else ()), *seen.levels), blamed=blamed,
+        certainty=certainty, values=values, reason=grown[1] if grown and not blamed else "",
     )  # fmt: skip
-    limits = (Cure(action="rate_limit", resource=each.id) for each, _ in grown[:1] if each.kind == "lambda_function")
-    stuck = (each for each in account.state.of("ecs_service") if logged and each.service == logged.service)
-    restarts = (Cure(action="restart", resource=each.id) for each in stuck if signature.restarts_caller)
-    return replace(found, cures=(*found.cures, *limits, *restarts))
+    cures = (*found.cures, *_cures_of_callers(signature, seen.logged, grown, account))
+    return _unless_response(replace(found, cures=cures), signature, resource, account)
+
+
+def _evidence(signature: Signature, resource: Resource, part: str, account: Account) -> _Evidence | None:
+    """Return what shows a defect, or None if the resource does not meet the signature's conditions."""
+    if not all(pattern.fullmatch(account.value(resource, name, part)) for name, pattern in signature.when.items()):
+        return None
+    reached = [found for each in signature.reaches if (found := _reached(each, resource, part, account))]
+    said = _said(signature, resource, account)
+    if len(reached) < len(signature.reaches) or (signature.says and not said):
+        return None
+    logged = _logged(signature, resource, account)
+    impact, levels = _impact(signature, resource, part, logged, account), [clue for clue, _ in reached]
+    times = [each.at for each in (*impact, said, *levels) if each and each.at is not None]
+    dated = _recent_date(signature, resource, account)
+    times += dated
+    since = min((at for at in times if at >= account.onset - LEAD_SECONDS), default=min(times, default=account.onset))
+    return _Evidence(said, logged, impact, levels, reached[0][1] if reached else {}, since, bool(dated))
+
+
+def _impact(signature: Signature, resource: Resource, part: str, logged: Logged | None, account: Account) -> list[Clue]:
+    must_be_new = signature.is_bare or account.began is not None
+    moved = [account.rise(resource, name, part, must_be_new=must_be_new) for name in signature.rises]
+    moved += [account.stop(resource, name, part) for name in signature.stops]
+    return [*([logged.clue] if logged else ()), *filter(None, moved)]
+
+
+def _recent_date(signature: Signature, resource: Resource, account: Account) -> list[float]:
+    dated = _time(account.value(resource, signature.dated)) if signature.dated else None
+    return [dated] if dated is not None and account.onset - LEAD_SECONDS <= dated <= account.now else []
+
+
+def _nearby(signature: Signature, resource: Resource, account: Account) -> list[Resource]:
+    callers = account.callers(resource) if signature.logged_by != "own" else []
+    return [*account.parts_of(resource), *(each for each in account.state.resources if each.service in callers)]
+
+
+def _has_what_it_needs(signature: Signature, resource: Resource, seen: _Evidence, blamed: Blamed | None) -> bool:
+    """Return whether a match is worth at least a side note."""
+    if (signature.is_bare or signature.needs != "nothing") and signature.has_signs and not seen.impact:
+        return False
+    if signature.needs == "change" and not (blamed and seen.since - blamed.change.at.timestamp() <= RECENT_SECONDS):
+        return False
+    last_said = max((each.at.timestamp() for each in resource.reports if each.at), default=0.0)
+    return not (signature.restarts_caller and seen.logged and seen.logged.until < last_said + _RECONNECTS_SECONDS)
+
+
+def _certainty(
+    signature: Signature, service: ServiceName, seen: _Evidence, blamed: Blamed | None, account: Account
+) -> tuple[float, float]:
+    """Return how certain it is that a defect has an impact, and when the defect began."""
+    if not _has_impact(signature, seen, blamed, account):
+        return LATENT, seen.since
+    if blamed:
+        return PROVEN, seen.since
+    if account.began is not None and seen.since < account.onset - LEAD_SECONDS:  # it was like this long before
+        return (PROBABLE, account.onset) if service in account.alerting else (LATENT, seen.since)
+    is_late = signature.is_symptom and seen.since > account.onset + 2 * LAG_SECONDS
+    if seen.said and (seen.said.strength < 1 or is_late):
+        return POSSIBLE if service in account.abnormal else LATENT, seen.since
+    return PROVEN, seen.since
+
+
+def _has_impact(signature: Signature, seen: _Evidence, blamed: Blamed | None, account: Account) -> bool:
+    is_prompt = blamed is not None and abs(account.onset - blamed.change.at.timestamp()) <= RECENT_SECONDS
+    return bool(seen.impact) or (not signature.is_bare and (not signature.has_signs or is_prompt or seen.is_new))
+
+
+def _cures_of_callers(
+    signature: Signature, logged: Logged | None, grown: tuple[Resource, str] | None, account: Account
+) -> Iterator[Cure]:
+    if grown and grown[0].kind == "lambda_function":
+        yield Cure(action="rate_limit", resource=grown[0].id)
+    if signature.restarts_caller and logged:
+        stuck = (each for each in account.state.of("ecs_service") if each.service == logged.service)
+        yield from (Cure(action="restart", resource=each.id) for each in stuck)
+
+
+def _unless_response(found: Finding, signature: Signature, resource: Resource, account: Account) -> Finding:
+    """Return a finding as a side note if its resource was switched off clearly after the first symptoms.
+
+    Until CloudTrail reports the call, only the resource's metrics show that it still worked when the problem began.
+    """
+    change = found.change
+    if change and found.resource and account.is_response(change, found.resource):
+        return replace(found, cures=())
+    if not signature.is_state or (change and change.call and change.call.name):
+        return found
+    stops = [clue.at for name in signature.stops if (clue := account.stop(resource, name)) and clue.at]
+    is_later = stops and account.first_symptoms.before(min(stops) - _DRAINS_SECONDS, account.state.users(resource))
+    return as_response(found, account) if is_later else found
 
 
 def _logged(signature: Signature, resource: Resource, account: Account) -> Logged | None:

@@ -49,6 +49,21 @@ class Signature(Value):
     cures: tuple[Literal["restart", "scale_out", "grow_storage", "restore_setting"], ...] = ()
     switch: tuple[str, str] | None = None
 
+    @property
+    def is_bare(self) -> bool:
+        """Whether only its impact shows the defect."""
+        return not (self.when or self.says or self.reaches)
+
+    @property
+    def has_signs(self) -> bool:
+        """Whether it names log lines or metrics that show the defect's impact."""
+        return bool(self.logs or self.rises or self.stops)
+
+    @property
+    def is_state(self) -> bool:
+        """Whether it describes a state that someone may have chosen, such as a disabled trigger."""
+        return bool(self.when) and not self.is_symptom
+
 
 class Signatures(Value):
     """The signatures of each check, and the commands that show a type of resource or set one of its settings."""

@@ -13,6 +13,7 @@ from ...domain.telemetry import Change, LogRecord
 from ..call_graph import reached_from
 from ..clues import Clue
 from ..facts.errors import excerpt_of
+from ..first_symptoms import FirstSymptoms
 from ..words import amount, quoted
 
 LEAD_SECONDS = 1200.0
@@ -64,6 +65,7 @@ class Account:
     alerting: frozenset[ServiceName] = frozenset()
     began: float | None = None
     abnormal: frozenset[ServiceName] = frozenset()
+    first_symptoms: FirstSymptoms = field(default_factory=FirstSymptoms)
 
     @property
     def now(self) -> float:
@@ -118,6 +120,14 @@ class Account:
         found = [(change, known[call.resource]) for change, call in made.values() if call.resource in known]
         timely = (each for each in found if each[0].at.timestamp() <= before + LAG_SECONDS)
         return sorted(timely, key=lambda each: each[0].at, reverse=True)
+
+    def is_response(self, change: Change, resource: Resource) -> bool:
+        """Return whether a change was made clearly after the first symptoms, so that it cannot be their cause."""
+        return self.first_symptoms.before(change.at.timestamp(), self.state.users(resource)) is not None
+
+    def responses_to(self, resources: Iterable[Resource]) -> list[tuple[Change, Resource]]:
+        """Return the changes to some resources that were made clearly after the first symptoms, the latest first."""
+        return [each for each in self.changes_to(resources, self.now) if self.is_response(*each)]
 
     def logged(self, services: Collection[ServiceName], pattern: re.Pattern[str]) -> Logged | None:
         """Return the most frequent error of some services that matches a pattern, if it is new or has increased."""

@@ -5,30 +5,10 @@ import re
 from ...domain.cluster import Workload
 from ...domain.findings import Hypothesis
 from ...domain.telemetry import GitOps, Observations
+from .managers import gitops_of, managed_text, manager_in
 
 COMMIT = re.compile(r"[0-9a-f]{7,40}")
 _SAME_RELEASE_SECONDS = 600.0
-_FLUX = {"helm.toolkit.fluxcd.io": "HelmRelease", "kustomize.toolkit.fluxcd.io": "Kustomization"}
-
-
-def manager_of(workload: Workload) -> GitOps | None:
-    """Return the GitOps tool and object that manage a workload, or None if no label or annotation names them."""
-    metadata, labels = workload.metadata, workload.metadata.labels
-    application, _, tracked = metadata.annotations.get("argocd.argoproj.io/tracking-id", "").partition(":")
-    # Argo CD ignores an annotation that was copied from another object.
-    application = (
-        application if tracked.endswith(f":{workload.path}") else labels.get("argocd.argoproj.io/instance", "")
-    )
-    # Helm charts set this label too, so it counts only if Argo CD wrote the object.
-    if not application and any(each.manager.startswith("argocd") for each in metadata.managed_fields):
-        application = labels.get("app.kubernetes.io/instance", "")
-    if application:
-        return GitOps(tool="Argo CD", kind="Application", name=application.replace("_", "/", 1))
-    for prefix, kind in _FLUX.items():
-        if name := labels.get(f"{prefix}/name"):
-            namespace = labels.get(f"{prefix}/namespace", workload.namespace)
-            return GitOps(tool="Flux", kind=kind, name=f"{namespace}/{name}")
-    return None
 
 
 def revert_step(cause: Hypothesis, observations: Observations) -> str:
@@ -52,7 +32,7 @@ def revert_step(cause: Hypothesis, observations: Observations) -> str:
 
 def revert_text(gitops: GitOps, service: str) -> str:
     """Return two sentences that say which tool manages a service and what to revert."""
-    managed = f"{gitops.tool} manages {service} through {gitops.kind} {gitops.name} and may undo a manual fix."
+    managed = managed_text(manager_in(gitops), service)
     place = f" in {gitops.repository}" if gitops.repository else ""
     if gitops.commit and gitops.tool == "Argo CD":
         return f"{managed} Revert commit {gitops.commit[:12]}{place}."
@@ -71,4 +51,4 @@ def _in_cluster(rollout: str, observations: Observations) -> GitOps | None:
     uid = rollout.partition("-")[2]
     workloads = (each for state in observations.clusters for found in state.objects.values() for each in found)
     own = (each for each in workloads if isinstance(each, Workload) and uid and each.metadata.uid[:7] == uid)
-    return next(map(manager_of, own), None)
+    return next(map(gitops_of, own), None)

@@ -4,12 +4,13 @@ Each service in which a change took effect is compared with the symptoms. The we
 chosen by hand. Timing alone is weak evidence, because deployments are frequent and most are harmless.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Change, Observations, from_epoch
 from ...domain.texts.wording import as_sentence, full_stop
 from ..call_graph import CallGraph
+from ..first_symptoms import FirstSymptoms
 from ..symptoms import Symptom, SymptomKind, telling
 from .effect_kinds import Effect, EffectKind
 from .effects import effects_of
@@ -27,6 +28,8 @@ _PRIOR, _FAILS_TO_START = -2.2, 5.0
 `_PRIOR` is the score of a change with no evidence for or against it. `_FAILS_TO_START` is the score of a release that
 fails to start.
 """
+_CAME_LATER = _PRIOR - 6.0
+"""The score of a change that was made after the problem began."""
 _MEASURED = 4.0
 """The score added to a release when measurements show conclusively that it is the cause."""
 _CONTENT, _SPECIFIC, _NAMED, _SAME_VALUES = 4.2, 1.2, 1.3, 2.0
@@ -116,6 +119,7 @@ class Trouble:
     onset: float
     now: float
     releases: tuple[JudgedRelease, ...] = ()
+    first_symptoms: FirstSymptoms = field(default_factory=FirstSymptoms)
 
 
 def suspicions(observations: Observations, trouble: Trouble, names: frozenset[ServiceName]) -> tuple[Suspicion, ...]:
@@ -123,7 +127,7 @@ def suspicions(observations: Observations, trouble: Trouble, names: frozenset[Se
     best: dict[str, Suspicion] = {}
     for applied in changes_in_effect(observations.changes, names):
         for effect in effects_of(applied.change):
-            judged, reference = _judge(applied, effect, trouble), applied.change.reference
+            judged, reference = _unless_response(_judge(applied, effect, trouble), trouble), applied.change.reference
             best[reference] = max(best.get(reference, judged), judged, key=lambda s: s.score)
     for change in observations.changes:
         if change.kind == "commit" and change.reference not in best:
@@ -174,6 +178,16 @@ def text_said(observations: Observations, since: float) -> tuple[str, str]:
     return "\n".join(dict.fromkeys(said)).lower(), "\n".join(dict.fromkeys(usual)).lower()
 
 
+def _unless_response(judged: Suspicion, trouble: Trouble) -> Suspicion:
+    """Rule out a suspect that came after the symptoms behind the alerts, however well it fits later symptoms."""
+    applied = judged.applied
+    steps = (step.finished.timestamp() for step in (applied.by or applied.change).steps)
+    began = trouble.first_symptoms.before(min((applied.at, *steps)), (applied.service, trouble.service))
+    if began is None or judged.score < GUILTY - _CLOSE:
+        return judged
+    return replace(judged, score=_CAME_LATER, reason=_came_later(applied, began, trouble.symptoms), chain=())
+
+
 def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspicion:
     related = _reach(applied.service, trouble)
     delay = trouble.onset - applied.at
@@ -200,7 +214,7 @@ def _judge(applied: ChangeInEffect, effect: Effect, trouble: Trouble) -> Suspici
         )
     onset = _onset_of(matched, trouble, effect.kind in _VAGUE)
     if applied.at > onset + _SLACK_SECONDS:
-        return verdict(_PRIOR - 6.0, _came_later(applied, onset, matched or trouble.symptoms))
+        return verdict(_CAME_LATER, _came_later(applied, onset, matched or trouble.symptoms))
     linked, link = _link(effect, applied.change, trouble)
     if not ways and effect.kind == "setting" and not linked:
         return verdict(_PRIOR - 0.5, f"It {effect.what}. That cannot cause these symptoms.")

@@ -8,7 +8,9 @@ from ...domain.base import ServiceName
 from ...domain.cluster import ClusterState, Workload
 from ...domain.findings import Defect
 from ...domain.telemetry import LogRecord
+from ...domain.texts.wording import listed
 from ..call_graph import reached_from
+from .apps import App
 from .checks import CHECKS
 from .checks.control_plane import is_component
 from .checks.operators import with_reports
@@ -16,7 +18,7 @@ from .contrast import difference
 from .finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
 from .kubectl import on
 from .operators import Key, Operators
-from .rollouts import introduced_by
+from .rollouts import BadRollout, introduced_by
 from .safety import describe, made_safe, source_of
 from .troubles import Trouble
 from .view import Cluster
@@ -103,23 +105,25 @@ def _findings(cluster: Cluster) -> Iterator[tuple[str, Finding]]:
     """Yield the findings of all checks, skipping those about pods that an earlier check has already explained."""
     explained: set[Trouble] = set()
     operators, quoted = cluster.index(Operators), set[Key]()
-    for check in CHECKS:
-        for finding in check(cluster):
-            if finding.explains and explained.issuperset(finding.explains):
-                continue
-            if finding.quotes and quoted.issuperset(finding.quotes):
-                continue
-            is_of_operator, finding = bool(finding.quotes), made_safe(with_reports(finding, operators))
-            quoted.update(() if is_of_operator or finding.certainty <= LATENT else finding.quotes)
-            explained.update(finding.explains)
-            app = finding.app
-            if app and is_component(app) and not app.counts[1]:
-                finding = replace(
-                    finding, fault="control_plane_failure", is_global=True, is_symptom=False, certainty=CERTAIN
-                )
-                if "dns" in app.name:
-                    finding = replace(finding, what=f"The cluster's DNS is down: {finding.what}")
-            yield check.__name__, finding
+    for check, finding in ((each, found) for each in CHECKS for found in each(cluster)):
+        is_explained = finding.explains and explained.issuperset(finding.explains)
+        if is_explained or (finding.quotes and quoted.issuperset(finding.quotes)):
+            continue
+        is_of_operator, finding = bool(finding.quotes), made_safe(with_reports(finding, operators), cluster)
+        quoted.update(() if is_of_operator or finding.certainty <= LATENT else finding.quotes)
+        explained.update(finding.explains)
+        yield check.__name__, _with_control_plane(finding)
+
+
+def _with_control_plane(finding: Finding) -> Finding:
+    """Make a finding concern the whole cluster if it is about a component of Kubernetes that has no ready pod."""
+    app = finding.app
+    if not app or not is_component(app) or app.counts[1]:
+        return finding
+    what = f"The cluster's DNS is down: {finding.what}" if "dns" in app.name else finding.what
+    return replace(
+        finding, fault="control_plane_failure", what=what, is_global=True, is_symptom=False, certainty=CERTAIN
+    )
 
 
 def _with_shared_addresses(findings: list[tuple[str, Finding]]) -> Iterator[tuple[str, Finding]]:
@@ -156,25 +160,29 @@ def _cause(group: list[tuple[str, Finding]], near: frozenset[ServiceName], clust
         command=finding.command, since=finding.since, affected=_listed(affected),
     )  # fmt: skip
     if finding.app and finding.certainty > LATENT and (rollout := introduced_by(finding, cluster)):
-        bad, good = rollout
-        undo = (
-            f"Roll back {finding.app.name} to revision {good.number}, because revision {bad.number} caused the problem."
-        )
-        owner = finding.app.owner
-        resume = [on(owner, "rollout resume")] if isinstance(owner, Workload) and owner.spec.paused else []
-        then = "Then" if finding.is_symptom else "Alternatively,"
-        command = " && ".join((*resume, on(owner, "rollout undo", f"--to-revision={good.number}")))
-        if source := source_of(owner):
-            undo = f"{undo} Do this in {source.kind} {source.name}, which controls its pods."
-        defect = defect.updated(
-            {
-                "rollout": "" if source else bad.reference,
-                "fault": "bad_deploy" if defect.fault == "service_down" else defect.fault,
-                "fix": f"{undo} {then} {finding.fix[0].lower()}{finding.fix[1:]}",
-                "command": describe(source, owner.namespace) if source else command,
-            }
-        )
+        defect = _with_rollback(defect, finding, finding.app, rollout)
     return Cause(defect, replace(finding, aspect=None), affected)  # a lambda could not be pickled
+
+
+def _with_rollback(defect: Defect, finding: Finding, app: App, rollout: BadRollout) -> Defect:
+    """Return a defect whose fix is to undo the rollout that introduced it."""
+    bad, good, owner = rollout.bad, rollout.good, app.owner
+    undo = f"Roll back {app.name} to revision {good.number}, because revision {bad.number} caused the problem."
+    if later := [str(each.number) for each in rollout.later]:
+        undo += f" This also undoes the later revision{'s' * (len(later) > 1)} {listed(later)}."
+    resume = [on(owner, "rollout resume")] if isinstance(owner, Workload) and owner.spec.paused else []
+    then = "Then" if finding.is_symptom else "Alternatively,"
+    command = " && ".join((*resume, on(owner, "rollout undo", f"--to-revision={good.number}")))
+    if source := source_of(owner):
+        undo = f"{undo} Do this in {source.kind} {source.name}, which controls its pods."
+    return defect.updated(
+        {
+            "rollout": "" if source else bad.reference,
+            "fault": "bad_deploy" if defect.fault == "service_down" else defect.fault,
+            "fix": f"{undo} {then} {finding.fix[0].lower()}{finding.fix[1:]}",
+            "command": describe(source, owner.namespace) if source else command,
+        }
+    )
 
 
 def _without_effects(causes: list[Cause], cluster: Cluster) -> list[Cause]:

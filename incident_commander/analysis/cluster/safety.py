@@ -1,4 +1,4 @@
-"""Replaces the commands that would change something that a controller injects or overwrites."""
+"""Replaces the commands that would change something that a controller injects, mutates or overwrites."""
 
 import re
 import shlex
@@ -8,34 +8,55 @@ from ...domain.cluster import KINDS, Object, Pod, Reference, Service
 from ...domain.cluster.workloads import Managed
 from .finding import Finding
 from .kubectl import kubectl, on
+from .mutations import mutation_behind
+from .view import Cluster
 
 _READS = re.compile(r"kubectl (-n \S+ )?(get|describe|logs) ")
 
 
-def made_safe(found: Finding) -> Finding:
+def made_safe(found: Finding, cluster: Cluster) -> Finding:
     """Return a finding whose fix names the source of a setting if changing the setting itself would not last."""
-    app = found.app
-    for trouble in found.explains[:1] if app else ():
-        for each in trouble.pod.spec.every:
-            is_meant = re.search(rf"container {re.escape(each.name)} |image {re.escape(each.image)} ", found.what)
-            if is_meant and trouble.app.is_injected(each):
-                # The pods of an earlier revision would get the same container, so a rollback does not help either.
-                found = replace(found, aspect=None)
-                if _READS.match(found.command):
-                    return found
-                fix = (
-                    f"{found.fix} An admission webhook injects the container {each.name}, so make the change in the "
-                    "injector's configuration, or with the pod annotations that the injector reads."
-                )
-                return replace(found, fix=fix, command=on(trouble.pod, "describe"))
+    return _of_injected_container(found) or _of_mutated_pod(found, cluster) or _of_controlled_object(found) or found
+
+
+def _of_injected_container(found: Finding) -> Finding | None:
+    if not found.app or not found.explains:
+        return None
+    trouble = found.explains[0]
+    for each in trouble.pod.spec.every:
+        is_meant = re.search(rf"container {re.escape(each.name)} |image {re.escape(each.image)} ", found.what)
+        if is_meant and trouble.app.is_injected(each):
+            # The pods of an earlier revision would get the same container, so a rollback does not help either.
+            found = replace(found, aspect=None)
+            if _READS.match(found.command):
+                return found
+            fix = (
+                f"{found.fix} An admission webhook injects the container {each.name}, so make the change in the "
+                "injector's configuration, or with the pod annotations that the injector reads."
+            )
+            return replace(found, fix=fix, command=on(trouble.pod, "describe"))
+    return None
+
+
+def _of_mutated_pod(found: Finding, cluster: Cluster) -> Finding | None:
+    """Replace a command that would change the template on the basis of a value that only the pod has."""
+    mutation = mutation_behind(found, cluster) if found.app else None
+    if mutation is None or (isinstance(mutation.source, Pod) and _READS.match(found.command)):
+        return None
+    source = mutation.source
+    what, command = f"{found.what} {mutation.what}", on(source, "describe")
+    return replace(found, what=what, fix=mutation.fix, command=command, about=source)
+
+
+def _of_controlled_object(found: Finding) -> Finding | None:
     if _READS.match(found.command):
-        return found
-    workload = app.owner if app else None
-    for target in (each for each in (found.about, workload) if each):
+        return None
+    workload = found.app.owner if found.app else None
+    for target in filter(None, (found.about, workload)):
         if target.argument in shlex.split(found.command) and (source := source_of(target, workload)):
             fix = f"{found.fix} Make the change in {source.kind} {source.name}, because its controller would undo it."
             return replace(found, fix=fix, command=describe(source, target.namespace))
-    return found
+    return None
 
 
 def source_of(target: Object, workload: Object | None = None) -> Reference | None:

@@ -11,6 +11,7 @@ from typing import TypeVar, cast
 from ...domain.base import ServiceName
 from ...domain.cluster import ClusterState, DaemonSet, EndpointSlice, Event, Node, Object, Pod, Selector, Service
 from ...domain.telemetry import LogRecord
+from ..first_symptoms import FirstSymptoms
 from .addresses import Address, addresses_in
 from .apps import App, apps_in
 from .names import Names
@@ -47,6 +48,7 @@ class Cluster:
     logs: Sequence[LogRecord] = ()
     callees: Mapping[ServiceName, frozenset[ServiceName]] = field(default_factory=dict)
     alerting: frozenset[ServiceName] = frozenset()
+    first_symptoms: FirstSymptoms = field(default_factory=FirstSymptoms)
     _names: dict[str, Names] = field(default_factory=dict, init=False)
     _indexes: dict[object, object] = field(default_factory=dict, init=False)
 

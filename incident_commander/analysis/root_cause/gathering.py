@@ -234,7 +234,18 @@ def _reviews(context: CauseContext) -> tuple[Review, ...]:
     for service in list(dict.fromkeys(each.service for each in likeliest))[:_LOOKED_INTO]:
         since = min(c.onset for c in context.candidates if c.service == service)
         now = seen.window.end.timestamp()
-        trouble = Trouble(symptoms, service, reading.graph, said, usual, otherwise, since, now, reading.releases)
+        trouble = Trouble(
+            symptoms,
+            service,
+            reading.graph,
+            said,
+            usual,
+            otherwise,
+            since,
+            now,
+            reading.releases,
+            reading.first_alerted,
+        )
         reviews += review_changes(seen, trouble, reading.names)
     return tuple(reviews)
 

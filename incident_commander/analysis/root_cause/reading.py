@@ -22,6 +22,7 @@ from ..cluster.defects import Cause, causes_in
 from ..cluster.events import without_events
 from ..cluster.view import Cluster
 from ..facts import Components, Fact, Period, facts_in, has_requirements
+from ..first_symptoms import FirstSymptoms, alert_spans, error_spans
 from ..logs.patterns import Pattern, rising_patterns
 from ..symptoms import Symptom, kind_of_metric, symptoms_in
 from .affected_services import is_machine
@@ -72,7 +73,9 @@ class IncidentReading:
     def defects(self) -> tuple[Cause, ...]:
         """The current defects in all clusters and AWS accounts, whether or not they explain the alerts."""
         seen = self.observations
-        views = (Cluster(state, seen.logs, self.graph.callees, self.alerted) for state in seen.clusters)
+        views = (
+            Cluster(each, seen.logs, self.graph.callees, self.alerted, self.first_symptoms) for each in seen.clusters
+        )
         accounts = (self._account(state) for state in seen.accounts)
         return (
             *(cause for view in views for cause in causes_in(view)),
@@ -82,7 +85,19 @@ class IncidentReading:
     def _account(self, state: AccountState) -> Account:
         seen, strained = self.observations, (d.series.service for d in self.bad if own_strength(d) >= _SATURATED)
         abnormal = self.alerted.union(self.symptomatic, strained)
-        return Account(state, seen.logs, seen.changes, self.graph.callees, self.alerted, self.period.onset, abnormal)
+        began, first = self.period.onset, self.first_symptoms
+        return Account(state, seen.logs, seen.changes, self.graph.callees, self.alerted, began, abnormal, first)
+
+    @cached_property
+    def first_alerted(self) -> FirstSymptoms:
+        """When the symptoms behind the alerts began."""
+        spans = alert_spans((each.alert for each in self.alerts), self.observations)
+        return FirstSymptoms(spans, callees=self.graph.callees)
+
+    @cached_property
+    def first_symptoms(self) -> FirstSymptoms:
+        """When the symptoms behind the alerts began, and when each service had errors of its own."""
+        return replace(self.first_alerted, errors=error_spans(self.observations.metrics))
 
     @cached_property
     def graph(self) -> CallGraph:
@@ -268,7 +283,7 @@ class IncidentReading:
     @cached_property
     def releases(self) -> tuple[JudgedRelease, ...]:
         """The releases whose steps or instances are known, the likeliest cause first."""
-        return judge_releases(self.observations, self.graph)
+        return judge_releases(self.observations, self.graph, self.first_alerted)
 
     def allows(self, service: ServiceName, fault: FaultKind) -> bool:
         """Return whether the observations that a kind of fault requires were made at a service."""

@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -39,6 +40,17 @@ class Revision:
         labels = pod.metadata.labels
         mark = next((labels[key] for key in (*_HASHES, "controller-revision-hash") if labels.get(key)), None)
         return mark is not None and self.stored.metadata.name.endswith(mark)
+
+
+def reference_to(first: str, last: str) -> str:
+    """Return the reference with which a rollback undoes a revision and the later ones, up to the current one."""
+    return first if first == last else f"{first}..{last}"
+
+
+def ends_of(reference: str) -> tuple[str, str]:
+    """Return the first and the last revision that a rollback undoes. They are the same unless it undoes several."""
+    several = re.fullmatch(r"(rev\d+-\S+)\.\.(rev\d+-\S+)", reference)
+    return (several[1], several[2]) if several else (reference, reference)
 
 
 def stored_in(resource: str) -> str:

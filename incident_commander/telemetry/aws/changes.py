@@ -5,17 +5,18 @@ The deployment services are read too because they report a change sooner than Cl
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
 from functools import partial
 
 from ...aws import AwsError, Denied
-from ...domain.account import AccountState, Edit, Resource
+from ...domain.account import AccountState, Resource
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Change, Gap, Incomplete, Signal, Window
 from .deployments import codedeploy_changes, ecs_changes, lambda_changes
 from .estate import Inventory
 from .health import health_changes
+from .history import unknown_settings, with_history
 from .inventory import InventoryCache
 from .minutes import WindowReader
 from .place import Place
@@ -49,20 +50,26 @@ class AwsChanges(WindowReader[tuple[Change, ...]]):
         except SourceUnavailable:
             return state, []  # whoever reads the changes reports this
         found, left = {each.id: each for each in state.resources}, _MOST_LOOKED_UP
-        for change in sorted(changes, key=lambda each: each.at, reverse=True):
-            if not (resource := state.changed_by(change.call)) or not _unknown(change, found[resource.id]):
+        newest_first = sorted(changes, key=lambda each: each.at, reverse=True)
+        for index, change in enumerate(newest_first):
+            if not (changed := state.changed_by(change.call)):
                 continue
-            earlier = sorted((each for each in changes if each.at < change.at), key=lambda c: c.at, reverse=True)
-            resource = _with_values(found[resource.id], change, earlier, state)
-            try:
-                for name in ("", resource.name) if left and _unknown(change, resource) else ():
-                    if _unknown(change, resource):
-                        resource = _with_values(resource, change, await self._trail.before(change, name), state)
-                    left -= not name
-            except AwsError as error:
-                return state, [self._place.gap("changes", error, "the earlier values of settings")]
+            resource = with_history(found[changed.id], change, newest_first[index + 1 :], state)
+            if left and unknown_settings(change, resource):
+                left -= 1
+                try:
+                    resource = await self._with_older_calls(resource, change, state)
+                except AwsError as error:
+                    return state, [self._place.gap("changes", error, "the earlier values of settings")]
             found[resource.id] = resource
         return replace(state, resources=tuple(found.values())), []
+
+    async def _with_older_calls(self, resource: Resource, change: Change, state: AccountState) -> Resource:
+        """Return a resource with what CloudTrail's calls from before the window say about a change's settings."""
+        for name in ("", resource.name):
+            if unknown_settings(change, resource):
+                resource = with_history(resource, change, await self._trail.before(change, name), state)
+        return resource
 
     async def _read(self, start: int, end: int) -> tuple[Change, ...]:
         inventory = await self._inventory.inventory()
@@ -121,28 +128,6 @@ def _named(change: Change, inventory: Inventory) -> Change:
     if resource := inventory.state.changed_by(change.call):
         return change.updated({"service": resource.service})
     return change.updated({"service": inventory.names.of(change.service)}) if change.service else change
-
-
-def _unknown(change: Change, resource: Resource) -> list[str]:
-    """Return the settings that a change gave their present values, and whose earlier values are unknown."""
-    edits = change.call.edits if change.call and not change.call.error else ()
-    current = ((resource.setting_called(each.setting), each.after) for each in edits)
-    named = (name for name, after in current if name and resource.settings[name] == after)
-    return [name for name in named if resource.previous(name) is None]
-
-
-def _with_values(resource: Resource, change: Change, earlier: Iterable[Change], state: AccountState) -> Resource:
-    """Return a resource with the values that the latest of some earlier calls gave to the settings of a change."""
-
-    def values() -> Iterator[tuple[str | None, str | None]]:
-        for call in (each.call for each in earlier if each.call and not each.call.error):
-            if (changed := state.changed_by(call)) and changed.id == resource.id:
-                yield from ((resource.setting_called(each.setting), each.after) for each in call.edits)
-
-    before = dict(reversed(list(values())))
-    known = (name for name in _unknown(change, resource) if before.get(name) is not None)
-    edits = (Edit(setting=name, before=before[name], after=resource.settings[name]) for name in known)
-    return resource.model_copy(update={"earlier": (*resource.earlier, *edits)})
 
 
 def _once(first: Iterable[Change], functions: Iterable[Change]) -> list[Change]:

@@ -7,7 +7,7 @@ from datetime import datetime
 from pydantic import BaseModel, Field
 
 from ...aws import Camel, Pascal
-from ...domain.account import AccountState
+from ...domain.account import AccountState, ManagedBy
 from ...domain.base import utc_now
 from ...domain.telemetry import Gap
 from .names import Names
@@ -114,6 +114,7 @@ class Inventory:
         state: All resources as typed objects, with the references between them.
         survey: The documents that `state` was made from, or None if the account could not be read.
         state_gaps: What could not be read and matters only to the checks of resources.
+        managers: The tool that manages each resource, keyed by the resource's ID.
     """
 
     names: Names = field(default_factory=Names)
@@ -129,6 +130,7 @@ class Inventory:
     state: AccountState = field(default_factory=lambda: AccountState("", "", utc_now()))
     survey: Survey | None = None
     state_gaps: tuple[Gap, ...] = ()
+    managers: Mapping[str, ManagedBy] = field(default_factory=dict)
 
     @property
     def allocated_bytes(self) -> dict[str, float]:

@@ -24,6 +24,7 @@ from .estate import (
     LoadBalancer,
     TargetGroup,
 )
+from .managers import StackResource, managers_in
 from .names import Names
 from .naming import Stated
 from .place import Place
@@ -118,7 +119,9 @@ class InventoryCache:
         stores = [id for id, each in survey.entries.items() if each.kind.key in _NAMED_BY_ARN and each.is_listed]
         names = await self._directory.names(place, found, logical_ids, apis, stores)
         state = await asyncio.to_thread(_state, survey, names)
-        return replace(found, names=names, state=state, survey=survey, state_gaps=tuple(calls.gaps("account")))
+        managers = await asyncio.to_thread(managers_in, state, tags, stacked)
+        state_gaps = tuple(calls.gaps("account"))
+        return replace(found, names=names, state=state, survey=survey, state_gaps=state_gaps, managers=managers)
 
     async def _all(self, answer: type[A], service: str, operation: str, page: int = 0) -> A:
         sizes: dict[str, object] = {"MaxItems": _MOST_TAGGED, **({"PageSize": page} if page else {})}
@@ -128,7 +131,7 @@ class InventoryCache:
         found = await self._all(_Tagged, "resourcegroupstaggingapi", "GetResources", page=100)
         return found.resource_tag_mapping_list
 
-    async def _stacked(self) -> tuple["_StackResource", ...]:
+    async def _stacked(self) -> tuple[StackResource, ...]:
         """Return the resources of CloudFormation stacks, with their logical IDs."""
         stacks = (await self._all(_Stacks, "cloudformation", "DescribeStacks")).stacks[:_STACKS]
         found = await asyncio.gather(
@@ -196,10 +199,5 @@ class _Stacks(Pascal):
     stacks: tuple[_Stack, ...] = ()
 
 
-class _StackResource(Pascal):
-    logical_resource_id: str
-    physical_resource_id: str = ""
-
-
 class _StackResources(Pascal):
-    stack_resources: tuple[_StackResource, ...] = ()
+    stack_resources: tuple[StackResource, ...] = ()

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 
 from pydantic import JsonValue
 
-from ...analysis.changes.reverting import manager_of
+from ...analysis.changes.managers import gitops_of
 from ...domain.base import JsonObject
 from ...domain.cluster import ClusterState, Manager, Pod, StoredRevision, Template, Workload
 from ...domain.cluster.revisions import Revision, history, restarted, same_release
@@ -61,7 +61,7 @@ def rollouts(state: ClusterState, window: Window) -> Iterator[Change]:
                 source=state.source,
                 failure=_failure(workload, revisions[index:], pods, window) if old and not is_restart else "",
                 steps=_steps(revision, pods, at) if old and not is_restart and revision is revisions[-1] else (),
-                gitops=manager_of(workload),
+                gitops=gitops_of(workload),
             )
 
 

@@ -77,6 +77,18 @@ async def test_an_ordered_stateful_set_names_the_pod_that_a_person_must_delete(t
 
 
 @pytest.mark.full
+async def test_a_rollback_undoes_a_later_release_too_if_its_reference_includes_it(team: Team) -> None:
+    team.deploy()
+    team.release(containers=[container("1.1")])
+    team.ready()
+    team.release(containers=[container("1.2")])
+    uid = team.ready().metadata.uid[:7]
+    async with acting(team) as executor:
+        await executor.execute(CATALOGUE.action("rollback", "checkout", {"reference": f"rev2-{uid}..rev3-{uid}"}), "k")
+    assert team.ready().template.main.image == f"{IMAGE}:1.0"
+
+
+@pytest.mark.full
 async def test_a_rollback_passes_restarts_and_knows_a_pipelines_commit_but_spares_a_newer_release(team: Team) -> None:
     team.deploy()
     team.release(containers=[container("panic-4f2a91c")])

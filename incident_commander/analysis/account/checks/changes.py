@@ -7,9 +7,11 @@ from dataclasses import replace
 from ....domain.account import ApiCall, Edit, Resource
 from ....domain.api_calls import REMOVING, edits_text
 from ....domain.base import ServiceName
+from ....domain.telemetry import Change
 from ....domain.texts.secret_patterns import HIDDEN
 from ...cluster.finding import CERTAIN, POSSIBLE, PROBABLE, Finding
-from ..explaining import RECENT_SECONDS, Blamed, finding_of, growth_of, release_of
+from ..blame import RECENT_SECONDS, Blamed, first_of, growth_of, release_of
+from ..explaining import finding_of
 from ..matching import ANY_ERROR, blamed_service
 from ..signatures import Signature
 from ..view import LAG_SECONDS, Account, Logged
@@ -47,11 +49,17 @@ def changed_setting(account: Account) -> Iterator[Finding]:
     """Report the recent changes that can explain the problem. A release counts only if it changed a setting."""
     latest = account.now if account.began is None else account.onset
     for change, resource in account.changes_to(account.state.resources, latest):
-        call, is_release = change.call or ApiCall(), change.kind == "deploy"
-        edits = [each for each in call.edits if _is_risky(each) and (each.before is not None or not is_release)]
-        is_opaque = bool(REMOVING.match(call.name) or (call.name and not call.edits and not is_release))
-        if (edits or is_opaque) and not _ADDING.match(call.name):
+        call, edits = change.call or ApiCall(), _suspect_edits(change, resource, account)
+        is_opaque = bool(REMOVING.match(call.name) or (call.name and not call.edits and change.kind != "deploy"))
+        if (edits or is_opaque) and not _ADDING.match(call.name) and not account.is_response(change, resource):
             yield from _judged(Blamed(change, resource), call, edits, account)
+
+
+def _suspect_edits(change: Change, resource: Resource, account: Account) -> list[Edit]:
+    """Return the risky edits of a change, except those that only continue an edit of the same setting."""
+    edits = change.call.edits if change.call else ()
+    risky = (each for each in edits if _is_risky(each) and (each.before is not None or change.kind != "deploy"))
+    return [each for each in risky if first_of(Blamed(change, resource, each), account.onset, account).change is change]
 
 
 def _judged(made: Blamed, call: ApiCall, edits: list[Edit], account: Account) -> Iterator[Finding]:

@@ -7,7 +7,8 @@ from dataclasses import dataclass, replace
 from ....domain.account import Resource
 from ....domain.base import ServiceName
 from ...cluster.finding import CERTAIN, LATENT, POSSIBLE, PROVEN, Finding
-from ..explaining import RECENT_SECONDS, Blamed, blamed_for, finding_of
+from ..blame import RECENT_SECONDS, Blamed, blamed_for
+from ..explaining import finding_of
 from ..reachability import Block, block_between
 from ..signatures import Signature
 from ..view import Account, Logged
@@ -91,29 +92,43 @@ def _finding(path: _Path, block: Block, account: Account) -> Finding | None:
     # A load balancer that cannot reach its targets shows as a problem of the targets.
     service = (target.service if path.caller.kind == "load_balancer" else None) or path.service
     since = logged.since if logged else account.onset
-    made = (Blamed(*each) for each in account.changes_to(block.resources, since))
-    removal = next((each for each in made if _is_relevant(each, path, account)), None)
+    removal = _removal(path, block, since, account)
     blamed = removal or blamed_for(_MOVED, [path.caller, target], since, account)
     is_prompt = blamed is not None and since - blamed.change.at.timestamp() <= RECENT_SECONDS
     is_called = target.service in account.dependencies.get(path.service, ())
-    if path.is_assumed and not (logged and (block.is_broken or (is_prompt and removal) or (is_called and is_named))):
+    is_needed = block.is_broken or (is_prompt and removal) or (is_called and is_named)
+    if path.is_assumed and not (logged and is_needed):
         return None
-    certainty = POSSIBLE if logged else LATENT
-    if is_named or (blamed and logged):
-        certainty = PROVEN
-    elif is_prompt and not account.abnormal.isdisjoint((path.service, service)):
-        certainty = CERTAIN
-    reason = f"{block.why}, since {blamed.clause}" if blamed else block.why
-    if removal and removal.change.call and removal.change.call.name.startswith("Revoke"):
-        reason = f"{removal.who} removed that rule from the {removal.resource.label} {removal.when}"
+    is_felt = is_prompt and not account.abnormal.isdisjoint((path.service, service))
+    certainty = _certainty(logged, blamed, is_named=is_named, is_felt=is_felt)
     values = block.values | {"port": str(path.port), "caller": path.service, "target": target.service or target.name}
     found = finding_of(
         _BLOCKED.updated({"fix": block.fix, "command": block.command}), block.resources[0], service, account,
         since=since, signs=[logged.clue] if logged else (), blamed=blamed, certainty=certainty, values=values,
-        reason=reason,
+        reason=_reason(block, removal, blamed),
     )  # fmt: skip
-    ends = (name for name in (path.service, target.service) if name and certainty > LATENT)
+    ends = filter(None, (path.service, target.service) if found.certainty > LATENT else ())
     return replace(found, victims=tuple(ends), shared=block.resources[0].id)
+
+
+def _certainty(logged: Logged | None, blamed: Blamed | None, *, is_named: bool, is_felt: bool) -> float:
+    if is_named or (blamed and logged):
+        return PROVEN
+    if is_felt:
+        return CERTAIN
+    return POSSIBLE if logged else LATENT
+
+
+def _removal(path: _Path, block: Block, since: float, account: Account) -> Blamed | None:
+    """Return the change that blocked a connection. It may be a response to timeouts that have another cause."""
+    changes = (*account.changes_to(block.resources, since), *account.responses_to(block.resources))
+    return next((made for each in changes if _is_relevant(made := Blamed(*each), path, account)), None)
+
+
+def _reason(block: Block, removal: Blamed | None, blamed: Blamed | None) -> str:
+    if removal and removal.change.call and removal.change.call.name.startswith("Revoke"):
+        return f"{removal.who} removed that rule from the {removal.resource.label} {removal.when}"
+    return f"{block.why}, since {blamed.clause}" if blamed else block.why
 
 
 def _is_relevant(made: Blamed, path: _Path, account: Account) -> bool:

@@ -11,7 +11,8 @@ from ....domain.base import ServiceName
 from ...clues import Clue
 from ...cluster.finding import CERTAIN, PROVEN, Finding
 from ...words import quoted
-from ..explaining import RECENT_SECONDS, blamed_for, finding_of
+from ..blame import RECENT_SECONDS, blamed_for
+from ..explaining import finding_of
 from ..signatures import Signature
 from ..view import DETAIL, Account
 

@@ -12,7 +12,8 @@ from ...cluster.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Find
 from ...facts.errors import reason_in
 from ...facts.forms import CONNECTING
 from ...words import quoted
-from ..explaining import RECENT_SECONDS, Blamed, blamed_for, finding_of
+from ..blame import RECENT_SECONDS, Blamed, blamed_for
+from ..explaining import finding_of
 from ..matching import ANY_ERROR, blamed_service, matches
 from ..signatures import Signature, signatures
 from ..view import DETAIL, LAG_SECONDS, Account

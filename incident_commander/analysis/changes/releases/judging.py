@@ -6,6 +6,7 @@ from ....domain.base import ServiceName
 from ....domain.telemetry import Change, Observations
 from ...call_graph import CallGraph
 from ...clues import SLIGHT, STRONG, SUPPORTING, Clue
+from ...first_symptoms import FirstSymptoms
 from .aftermath import aftermath, harms_around, only_affected
 from .cohorts import releases_in
 from .differences import differences, is_compared
@@ -73,9 +74,12 @@ class JudgedRelease:
         return max(clues, key=lambda clue: clue.strength).at or 0.0 if clues else self.change.at.timestamp()
 
 
-def judge_releases(observations: Observations, graph: CallGraph) -> tuple[JudgedRelease, ...]:
-    """Return the releases around an incident, the likeliest cause first. At most one is blamed."""
-    releases = releases_in(observations, graph)
+def judge_releases(observations: Observations, graph: CallGraph, first: FirstSymptoms) -> tuple[JudgedRelease, ...]:
+    """Return the releases around an incident, the likeliest cause first. At most one is blamed.
+
+    A release that began clearly after the first symptoms is left out.
+    """
+    releases = [each for each in releases_in(observations, graph) if not first.precede(each.change)]
     if not releases:
         return ()
     harms = harms_around(releases, observations.metrics, graph)

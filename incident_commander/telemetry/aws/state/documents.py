@@ -178,7 +178,8 @@ def with_edits(old: Entry, new: Entry, expressions: Expressions) -> Entry:
     since = min(changed, default=old.at)
     found = differences(*(expressions.value(old.kind.settings, each) for each in (before, new.document)))
     kept = (each for each in old.edits if each.at and new.at - each.at < _REMEMBERED)
-    return replace(new, edits=(*kept, *(each.updated({"at": since, "is_exact": False}) for each in found)))
+    times = {"at": since, "is_exact": False, "seen_at": max((new.at, *(part.at for part in new.parts.values())))}
+    return replace(new, edits=(*kept, *(each.updated(times) for each in found)))
 
 
 def differences(before: JsonValue, after: JsonValue) -> list[Edit]:

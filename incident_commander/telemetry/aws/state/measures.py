@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from itertools import pairwise
 
 from ....domain.account import Edit, Measure, Resource
 from ....domain.base import JsonObject
@@ -13,6 +14,9 @@ from ..rds.storage import MetricResults
 from .survey import Survey
 
 _A_REQUEST = 500
+_PERIOD_SECONDS = 60
+_MAX_EDITS = 10
+"""The number of edits that are kept of a setting. Auto scaling may change it all day."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +50,7 @@ async def with_measures(
     earlier: defaultdict[str, list[Edit]] = defaultdict(list)
     for (id, name, setting), values in points.items():
         measures[id].append(Measure(name=name, points=tuple(sorted(values.items()))))
-        earlier[id] += _last_edit(setting, values) if setting else ()
+        earlier[id] += _edits(setting, values) if setting else ()
     return [
         each.model_copy(update={"measures": tuple(measures[each.id]), "earlier": (*earlier[each.id], *each.earlier)})
         for each in resources
@@ -67,10 +71,16 @@ def _queries(id: str, survey: Survey) -> Iterator[_Query]:
                 metric: JsonObject = {"Namespace": measures.namespace, "MetricName": name}
                 metric["Dimensions"] = [{"Name": key, "Value": value} for key, value in dimensions.items()]
                 setting = part + measures.settings[name] if name in measures.settings else ""
-                yield _Query(id, part + name, setting, {"Metric": metric, "Period": 60, "Stat": stat})
+                yield _Query(id, part + name, setting, {"Metric": metric, "Period": _PERIOD_SECONDS, "Stat": stat})
 
 
-def _last_edit(setting: str, values: Mapping[float, float]) -> Iterator[Edit]:
-    newest, *older = sorted(values.items(), reverse=True)
-    for at, value in [each for each in older if each[1] != newest[1]][:1]:
-        yield Edit(setting=setting, before=f"{value:.0f}", after=f"{newest[1]:.0f}", at=from_epoch(at), is_exact=False)
+def _edits(setting: str, values: Mapping[float, float]) -> list[Edit]:
+    """Return the latest edits that a metric of a setting shows, oldest first."""
+    steps = [(old, new) for old, new in pairwise(sorted(values.items())) if old[1] != new[1]]
+    return [
+        Edit(
+            setting=setting, before=f"{before:.0f}", after=f"{after:.0f}", at=from_epoch(last), is_exact=False,
+            seen_at=from_epoch(first + _PERIOD_SECONDS),
+        )
+        for (last, before), (first, after) in steps[-_MAX_EDITS:]
+    ]  # fmt: skip

@@ -100,7 +100,8 @@ class AwsState:
             resources = await with_measures(resources, survey, self._place, begins, end, requests)
         except AwsError as error:
             gaps.append(self._place.gap("account", error, "the metrics of the resources"))
-        state = AccountState(survey.read.account, survey.read.region, now, tuple(resources), source)
+        managed = tuple(each.model_copy(update={"managed_by": inventory.managers.get(each.id)}) for each in resources)
+        state = AccountState(survey.read.account, survey.read.region, now, managed, source)
         state, missing = await self._changes.with_earlier_values(state, window)
         gaps += missing
         return Incomplete((state,), dict.fromkeys(gaps)) if gaps else (state,)

@@ -1,0 +1,74 @@
+"""Identifies the tool that manages a workload or an AWS resource, and therefore may undo a manual fix."""
+
+from collections.abc import Iterable
+
+from ...domain.account import ManagedBy, Resource
+from ...domain.cluster import Workload
+from ...domain.telemetry import Change, GitOps
+
+_FLUX = {"helm.toolkit.fluxcd.io": "HelmRelease", "kustomize.toolkit.fluxcd.io": "Kustomization"}
+_TERRAFORM_MANAGERS = ("Terraform", "HashiCorp")
+"""The names under which Terraform's Kubernetes provider appears in `managedFields`."""
+_WHERE_TO_CHANGE = {
+    "Argo CD": "in Git",
+    "Flux": "in Git",
+    "Helm": "in the release's values before the next upgrade",
+    "CloudFormation": "in the stack's template before the next update",
+    "Terraform": "in your Terraform code before the next apply",
+}
+
+
+def drift_warning(manager: ManagedBy, service: str) -> str:
+    """Return two sentences that say which tool may undo a fix, and how to keep the fix."""
+    return f"{managed_text(manager, service)} Make the same change {_WHERE_TO_CHANGE.get(manager.tool, 'there')}."
+
+
+def managed_text(manager: ManagedBy, service: str) -> str:
+    """Return a sentence that says which tool manages a service."""
+    through = f" through {manager.through}" if manager.through else ""
+    return f"{manager.tool} manages {service}{through} and may undo a manual fix."
+
+
+def manager_of_resource(resource: Resource, changes: Iterable[Change]) -> ManagedBy | None:
+    """Return the tool that a resource's stack, its tags or the calls that changed it show, or None."""
+    calls = (each.call for each in changes if each.call and each.call.resource == resource.id)
+    return resource.managed_by or next((ManagedBy(tool=call.tool) for call in calls if call.tool), None)
+
+
+def manager_of_workload(workload: Workload) -> ManagedBy | None:
+    """Return the tool that manages a workload, or None. A GitOps tool comes before the chart that it applies."""
+    if gitops := gitops_of(workload):
+        return manager_in(gitops)
+    metadata = workload.metadata
+    labelled = metadata.labels.get("app.kubernetes.io/managed-by", "").lower()
+    if (release := metadata.annotations.get("meta.helm.sh/release-name", "")) or labelled == "helm":
+        return ManagedBy(tool="Helm", through=f"release {release}" if release else "")
+    is_terraform = labelled == "terraform" or any(
+        each.manager in _TERRAFORM_MANAGERS for each in metadata.managed_fields
+    )
+    return ManagedBy(tool="Terraform") if is_terraform else None
+
+
+def manager_in(gitops: GitOps) -> ManagedBy:
+    """Return a GitOps tool and its object as a manager."""
+    return ManagedBy(tool=gitops.tool, through=f"{gitops.kind} {gitops.name}")
+
+
+def gitops_of(workload: Workload) -> GitOps | None:
+    """Return the GitOps tool and object that manage a workload, or None if no label or annotation names them."""
+    metadata, labels = workload.metadata, workload.metadata.labels
+    application, _, tracked = metadata.annotations.get("argocd.argoproj.io/tracking-id", "").partition(":")
+    # Argo CD ignores an annotation that was copied from another object.
+    application = (
+        application if tracked.endswith(f":{workload.path}") else labels.get("argocd.argoproj.io/instance", "")
+    )
+    # Helm charts set this label too, so it counts only if Argo CD wrote the object.
+    if not application and any(each.manager.startswith("argocd") for each in metadata.managed_fields):
+        application = labels.get("app.kubernetes.io/instance", "")
+    if application:
+        return GitOps(tool="Argo CD", kind="Application", name=application.replace("_", "/", 1))
+    for prefix, kind in _FLUX.items():
+        if name := labels.get(f"{prefix}/name"):
+            namespace = labels.get(f"{prefix}/namespace", workload.namespace)
+            return GitOps(tool="Flux", kind=kind, name=f"{namespace}/{name}")
+    return None

@@ -1,0 +1,139 @@
+"""Finds the values in which a failing pod differs from its workload's template, and what changed them."""
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+
+from ...domain.cluster import Container, Custom, DaemonSet, LimitRange, Object, Pod, PodSpec, Template, quantity
+from ...domain.cluster.revisions import history
+from ...domain.cluster.workloads import Workload
+from .apps import App
+from .finding import Finding
+from .troubles import Trouble
+from .view import Cluster
+
+_VERTICAL = "VerticalPodAutoscaler"
+_VERTICAL_UPDATE = re.compile(r"Pod resources updated by ([a-z0-9.-]+):")
+"""Matches the annotation `vpaUpdates`, in which a VerticalPodAutoscaler's webhook gives its name."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Trait:
+    """A value of a pod that findings depend on.
+
+    Attributes:
+        mentioned: Matches the descriptions of those findings.
+        read: Returns the value in a pod's spec and one of its containers.
+        bound: For a resource, the advice on the VerticalPodAutoscaler that sets it.
+    """
+
+    name: str
+    mentioned: re.Pattern[str]
+    read: Callable[[PodSpec, Container], object]
+    bound: str = ""
+
+
+def _request(resource: str) -> Callable[[PodSpec, Container], object]:
+    # A pod without a request gets its limit as the request, but a template does not.
+    return lambda _, container: (container.resources.limits | container.resources.requests).get(resource)
+
+
+_TRAITS = (
+    _Trait(
+        "memory limit",
+        re.compile("OOM-killed"),
+        lambda pod, container: (pod.resources.limits | container.resources.limits).get("memory"),
+        "Raise the memory in minAllowed",
+    ),
+    _Trait("memory request", re.compile("they request .*memory"), _request("memory"), "Lower the memory in maxAllowed"),
+    _Trait("CPU request", re.compile("(?i)they request .*cpu"), _request("cpu"), "Lower the CPU in maxAllowed"),
+    _Trait("probes", re.compile(r"^The \w+ probe of"), lambda _, container: container.probes),
+    _Trait("image", re.compile(r"^The image \S+ of"), lambda _, container: container.image),
+    _Trait("pull policy", re.compile("pull policy"), lambda _, container: container.image_pull_policy),
+    _Trait("node selector", re.compile("their node selector"), lambda pod, _: pod.node_selector),
+    _Trait("affinity", re.compile("their (required node |pod |pod anti-)affinity"), lambda pod, _: pod.affinity),
+    _Trait("scheduler", re.compile("specify the scheduler"), lambda pod, _: pod.scheduler_name),
+    _Trait(
+        "user",
+        re.compile(r"user \d+ lacks permission"),
+        lambda pod, container: (container.security_context.run_as_user, pod.security_context.run_as_user),
+    ),
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Mutation:
+    """A difference between a failing pod and its template.
+
+    Attributes:
+        what: A sentence that gives the difference and, if it is known, its source.
+        source: The object that changed the pod, or the pod itself if no object shows that.
+    """
+
+    what: str
+    fix: str
+    source: Object
+
+
+def mutation_behind(found: Finding, cluster: Cluster) -> Mutation | None:
+    """Return how a finding's pod differs from its template in a value that the finding depends on, or None."""
+    traits = [each for each in _TRAITS if each.mentioned.search(found.what)]
+    for trouble in found.explains[:1]:
+        if isinstance(trouble.app.owner, DaemonSet):  # its controller adds the affinity for each pod's node
+            traits = [each for each in traits if each.name != "affinity"]
+        for trait, in_pod, in_template in _differences(traits, trouble, trouble.app.template):
+            return _explained(trait, in_pod, in_template, trouble, cluster)
+    return None
+
+
+def _differences(traits: list[_Trait], trouble: Trouble, template: Template) -> Iterator[tuple[_Trait, object, object]]:
+    declared = {each.name: each for each in template.spec.every}
+    failing = [container for container, status in trouble.containers if not status.ready or status.ended]
+    for container in (each for each in failing or trouble.pod.spec.every if each.name in declared):
+        for trait in traits:
+            values = trait.read(trouble.pod.spec, container), trait.read(template.spec, declared[container.name])
+            if not _are_equal(trait, *values):
+                yield trait, *values
+
+
+def _are_equal(trait: _Trait, one: object, other: object) -> bool:
+    if trait.bound and isinstance(one, str) and isinstance(other, str):
+        return quantity(one) == quantity(other)
+    return one == other
+
+
+def _explained(trait: _Trait, in_pod: object, in_template: object, trouble: Trouble, cluster: Cluster) -> Mutation:
+    app, pod = trouble.app, trouble.pod
+    differs = f"The pod differs from the template of {app.name} in its {trait.name}"
+    if isinstance(in_pod, str) or isinstance(in_template, str):
+        differs = f"The pod's {trait.name} is {in_pod or 'not set'}, but its template sets {in_template or 'none'}"
+    if trait.bound and (scaler := _vertical_autoscaler(pod, app, cluster)):
+        fix = f"{trait.bound} of {_VERTICAL} {scaler.name}, which overrides the template of {app.name}."
+        return Mutation(f"{differs}, because {_VERTICAL} {scaler.name} changed it.", fix, scaler)
+    if _is_outdated(trait, trouble):
+        fix = f"Find out why the pod {pod.name} has not been replaced by one from the current template of {app.name}."
+        return Mutation(f"{differs}, because the pod belongs to an earlier revision.", fix, pod)
+    if trait.bound and in_template is None and (ranges := cluster.inside(LimitRange, app.namespace)):
+        fix = f"Set a suitable {trait.name} in {app.name}, or change the default in LimitRange {ranges[0].name}."
+        return Mutation(f"{differs}, so it has the default of LimitRange {ranges[0].name}.", fix, ranges[0])
+    fix = f"Something, such as an admission webhook, changes the {trait.name} of {app.name}. Make the correction there."
+    return Mutation(f"{differs}.", fix, pod)
+
+
+def _is_outdated(trait: _Trait, trouble: Trouble) -> bool:
+    """Return whether a pod has the value of the earlier revision that created it."""
+    app = trouble.app
+    revisions = history(app.owner, app.stored) if isinstance(app.owner, Workload) else []
+    templates = (Template.model_validate(each.template) for each in revisions if each.made(trouble.pod))
+    return any(not any(_differences([trait], trouble, each)) for each in templates)
+
+
+def _vertical_autoscaler(pod: Pod, app: App, cluster: Cluster) -> Custom | None:
+    """Return the VerticalPodAutoscaler that a pod's annotation names, or else the one that targets its workload."""
+    annotated = _VERTICAL_UPDATE.match(pod.metadata.annotations.get("vpaUpdates", ""))
+    scalers = (each for each in cluster.state.of(Custom) if (each.kind, each.namespace) == (_VERTICAL, app.namespace))
+    targeting = (each.name for each in scalers if any(other.name == app.name for other in each.references))
+    name = annotated[1] if annotated else next(targeting, "")
+    metadata = {"name": name, "namespace": app.namespace}
+    scaler = {"apiVersion": "autoscaling.k8s.io/v1", "kind": _VERTICAL, "metadata": metadata}
+    return Custom.model_validate(scaler) if name else None

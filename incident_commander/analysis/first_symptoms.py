@@ -1,0 +1,122 @@
+"""Dates the first symptoms of an incident, so that a later change is treated as a response and not as the cause."""
+
+import math
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+
+import numpy as np
+
+from ..domain.base import ServiceName
+from ..domain.telemetry import AlertSignal, Change, FloatArray, MetricSeries, Observations
+from .anomalies.deviations import clean
+from .anomalies.metric_kinds import meaning_of
+from .call_graph import reached_from
+
+_MINUTE_SECONDS = 60.0
+_SLACK_SECONDS = 90.0
+"""How long after a symptom its cause may be dated: one minute for a metric's period, and the rest for clock skew."""
+_LINGERS_SECONDS = 300.0
+"""How long after the last error a change still counts as a response to the errors."""
+_SAME_WAVE_SECONDS = 300.0
+"""An alert that fired more than this long before the present wave of alerts belongs to an earlier problem."""
+_WAY_TO_THRESHOLD = 0.5
+"""An alert's metric shows a symptom once it has moved this share of the way from its usual value to the threshold."""
+_WHOLE = {"ratio": 1.0, "percent": 100.0}
+_MIN_FAILING_SHARE, _TIMES_USUAL, _SHARE_OF_PEAK = 0.05, 3.0, 0.1
+"""Errors are a symptom once their share reaches this minimum, and these multiples of its usual and highest value."""
+_MIN_SAMPLES = 10
+
+
+@dataclass(frozen=True, slots=True)
+class SymptomSpan:
+    """The time during which a service had a symptom, in seconds since the epoch."""
+
+    service: ServiceName | None
+    start: float
+    end: float = math.inf
+
+
+@dataclass(frozen=True, slots=True)
+class FirstSymptoms:
+    """When the services of an incident clearly had a problem. Times are seconds since the epoch.
+
+    Attributes:
+        alerts: The symptom behind each alert, which usually begins minutes before the alert fires.
+        errors: The periods in which a service's own requests failed, with or without an alert.
+    """
+
+    alerts: Sequence[SymptomSpan] = ()
+    errors: Sequence[SymptomSpan] = ()
+    callees: Mapping[ServiceName, frozenset[ServiceName]] = field(default_factory=dict)
+
+    def before(self, at: float, services: Collection[ServiceName]) -> float | None:
+        """Return when the problem around some services began, if that was clearly before `at`. Otherwise None."""
+        alerts = [each for each in self.alerts if self._is_connected(each.service, services)] or self.alerts
+        errors = [each for each in self.errors if each.service in services and at <= each.end + _LINGERS_SECONDS]
+        first = min((each.start for each in (*alerts, *errors)), default=math.inf)
+        return first if is_clearly_after(at, first) else None
+
+    def precede(self, change: Change) -> bool:
+        """Return whether the problem had clearly begun when a change started to take effect."""
+        started = min((change.at, *(step.finished for step in change.steps)))
+        return self.before(started.timestamp(), [change.service] if change.service else []) is not None
+
+    def _is_connected(self, alerting: ServiceName | None, services: Collection[ServiceName]) -> bool:
+        if alerting is None or alerting in services:
+            return True
+        needed = reached_from(alerting, self.callees)
+        return any(name in needed or alerting in reached_from(name, self.callees) for name in services)
+
+
+def is_clearly_after(at: float, symptom: float) -> bool:
+    """Return whether a time is too long after a symptom for a metric's period or clock skew to explain the order."""
+    return at > symptom + _SLACK_SECONDS
+
+
+def alert_spans(alerts: Iterable[AlertSignal], observations: Observations) -> list[SymptomSpan]:
+    """Return the symptoms behind the present wave of alerts."""
+    earliest = observations.onset_hint.timestamp() - _SAME_WAVE_SECONDS
+    return [SymptomSpan(each.service, _symptom_of(each)) for each in alerts if each.fired_at.timestamp() >= earliest]
+
+
+def error_spans(metrics: Iterable[MetricSeries]) -> list[SymptomSpan]:
+    """Return the periods in which a clear share of a service's requests failed.
+
+    The anomaly detector is no help here, because it ignores a short period that a responder has already ended.
+    """
+    shares = (each for each in metrics if each.unit in _WHOLE and meaning_of(each.metric, each.unit).kind == "errors")
+    return [span for series in shares for span in _failing(series)]
+
+
+def _failing(series: MetricSeries) -> Iterator[SymptomSpan]:
+    times, values = clean(series.timestamps, series.values)
+    if values.size < _MIN_SAMPLES:
+        return
+    usual = float(np.quantile(values[: values.size // 2], 0.9))
+    level = max(_MIN_FAILING_SHARE * _WHOLE[series.unit], _TIMES_USUAL * usual, _SHARE_OF_PEAK * float(values.max()))
+    edges = np.flatnonzero(np.diff(np.concatenate(([False], values >= level, [False]))))
+    for first, end in edges.reshape(-1, 2):
+        if times[end - 1] - times[first] >= _MINUTE_SECONDS:  # one sample may be a blip
+            yield SymptomSpan(series.service, _latest_start(times, first), float(times[end - 1]))
+
+
+def _symptom_of(alert: AlertSignal) -> float:
+    """Return when an alert's metric began to move towards its threshold or, if that is unknown, when it fired."""
+    fired = alert.fired_at.timestamp()
+    if alert.series is None or alert.threshold is None or alert.direction is None:
+        return fired
+    times, values = clean(alert.series.timestamps, alert.series.values)
+    sign = 1.0 if alert.direction == "above" else -1.0
+    values, threshold = sign * values[times <= fired], sign * alert.threshold
+    beyond = np.flatnonzero(values >= threshold)
+    if not beyond.size:
+        return fired
+    usual = min(float(np.median(values)), threshold)
+    normal = np.flatnonzero(values[: beyond[-1]] < usual + _WAY_TO_THRESHOLD * (threshold - usual))
+    return min(fired, _latest_start(times, int(normal[-1]) + 1)) if normal.size else fired
+
+
+def _latest_start(times: FloatArray, index: int) -> float:
+    """Return the time of a sample, moved to the last minute of its period. Some sources date a period by its start."""
+    period = float(np.median(np.diff(times))) if times.size > 1 else 0.0
+    return float(times[index]) + max(0.0, period - _MINUTE_SECONDS)

@@ -1,0 +1,23 @@
+"""A plan's warnings are in view wherever a person approves the plan."""
+
+from incident_commander.actions.catalogue import load_catalogue
+from incident_commander.domain.record import IncidentRecord
+from incident_commander.response.pending_approval import pending_approval
+from incident_commander.response.slack.message import question
+from incident_commander.views.operator import approval_row
+
+from ..views.pages.test_questions import awaiting_approval
+
+WARNING = "Terraform manages core-db and may undo a manual fix."
+
+
+def test_the_api_slack_and_the_row_of_the_page_and_the_card_show_a_warning(monkeypatch):
+    record = awaiting_approval().record
+    plan = record.plan(record.request.plan)
+    assert "warnings" not in pending_approval(record, load_catalogue(), ()).model_dump()
+    monkeypatch.setattr(IncidentRecord, "plan", lambda *_: plan.updated({"warnings": (WARNING,)}))
+    asked = pending_approval(record, load_catalogue(), ())
+    row = approval_row(asked)
+    assert asked.model_dump()["rationale"].endswith(WARNING)
+    assert WARNING in str(question(asked, "https://ic.example/ops"))
+    assert (row.effect.startswith(WARNING), WARNING in row.rationale) == (True, False)
