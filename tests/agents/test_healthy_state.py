@@ -15,7 +15,7 @@ from incident_commander.telemetry.kubernetes.rollouts import rollouts
 
 from ..analysis.cluster.shop import NOW, Shop, condition
 from .cases import case_of
-from .test_cluster_cures import TOPOLOGY, case, oom_kills, proposal, steps
+from .test_cluster_cures import TOPOLOGY, case, cordons, oom_kills, proposal, steps
 
 
 def ago(minutes):
@@ -61,6 +61,33 @@ def test_a_rollout_after_the_first_symptoms_is_not_rolled_back():
     shop.crash("cart", "panic: the ledger is closed")
     assert steps(proposal(alerted(shop, 1))) == ["rollback cart"]
     assert steps(proposal(alerted(shop, 9))) == []
+
+
+def scaled_to_zero(shop):
+    shop.remove("Pod", "cart")
+    shop.get("Deployment", "cart")["spec"]["replicas"], shop.get("Deployment", "cart")["status"] = 0, {}
+    shop.event("Deployment", "cart", "ScalingReplicaSet", "Scaled down to 0", minutes=4, type="Normal")
+    return shop
+
+
+def isolated(shop):
+    spec = {"podSelector": {"matchLabels": {"app": "cart"}}, "policyTypes": ["Ingress"]}
+    shop.add("NetworkPolicy", "quarantine", minutes=4, spec=spec)
+    return shop
+
+
+def cordoned(shop):
+    cordons(shop).event("Node", "node-2", "NodeNotSchedulable", "", minutes=4, type="Normal")
+    return shop
+
+
+@pytest.mark.parametrize("contained", [scaled_to_zero, isolated, cordoned])
+def test_containment_after_the_first_symptoms_is_a_side_note(contained):
+    shop = contained(Shop())
+    assert diagnosis.examine(alerted(shop, 3)).diagnosis.defect is not None
+    found = diagnosis.examine(alerted(shop, 9)).diagnosis
+    (note,) = found.side_notes
+    assert (found.defect, "after the problem began" in note.what, " describe " in note.command) == (None, True, True)
 
 
 def with_lowered_pod(shop):

@@ -9,7 +9,7 @@ from ...domain.findings import Cure
 from ...domain.telemetry import from_epoch
 from ...domain.texts.wording import full_stop
 from ..clues import Clue
-from ..cluster.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
+from ..cluster.finding import CERTAIN, POSSIBLE, PROBABLE, PROVEN, Finding, side_note_on_response
 from .blame import Blamed
 from .placeholders import Placeholders
 from .signatures import Signature
@@ -58,16 +58,9 @@ def finding_of(
 
 
 def as_response(found: Finding, account: Account) -> Finding:
-    """Return a finding as a side note that nothing offers to undo, because it came after the first symptoms."""
-    return replace(
-        found,
-        what=f"{found.what} That happened after the problem began, so it is not the cause.",
-        fix="This may be someone's response to the incident. Leave it in place until the cause is fixed.",
-        command=Placeholders(found.resource, account, {}).inspection() if found.resource else "",
-        certainty=LATENT,
-        cures=(),
-        rollout="",
-    )
+    """Return a finding about a response to the incident as a side note."""
+    inspection = Placeholders(found.resource, account, {}).inspection() if found.resource else ""
+    return side_note_on_response(found, inspection)
 
 
 def _reason(blamed: Blamed | None, signs: Sequence[Clue]) -> str:

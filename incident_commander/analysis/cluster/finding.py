@@ -1,7 +1,7 @@
 """Defines the findings that the checks of Kubernetes clusters and AWS accounts return."""
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from ...domain.account import Resource
@@ -61,6 +61,7 @@ class Finding:
         waits_for: The failing workload that the pods need, such as a device plugin. Its defect is the cause.
         unreachable: The address that the pods cannot reach.
         quotes: The kind, namespace and name of the custom resources whose failures `what` quotes.
+        made_at: When someone stopped or isolated something in a cluster, perhaps to contain an incident.
     """
 
     app: App | None
@@ -89,11 +90,29 @@ class Finding:
     waits_for: App | None = None
     unreachable: str = ""
     quotes: tuple[tuple[str, str, str], ...] = ()
+    made_at: datetime | None = None
 
     @property
     def service(self) -> ServiceName:
         """The service, node or component that the finding is attributed to."""
         return self.app.service if self.app else ServiceName(self.name)
+
+
+def side_note_on_response(found: Finding, inspection: str) -> Finding:
+    """Return a finding as a side note that nothing offers to undo, because it came after the first symptoms.
+
+    Args:
+        inspection: A command that shows the changed object and changes nothing.
+    """
+    return replace(
+        found,
+        what=f"{found.what} That happened after the problem began, so it is not the cause.",
+        fix="This may be someone's response to the incident. Leave it in place until the cause is fixed.",
+        command=inspection,
+        certainty=LATENT,
+        cures=(),
+        rollout="",
+    )
 
 
 def of_pods(

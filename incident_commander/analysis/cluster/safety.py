@@ -1,4 +1,4 @@
-"""Replaces the commands that would change something that a controller injects, mutates or overwrites."""
+"""Replaces the commands that would undo a responder's work, or change what a controller injects or overwrites."""
 
 import re
 import shlex
@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from ...domain.cluster import KINDS, Object, Pod, Reference, Service
 from ...domain.cluster.workloads import Managed
-from .finding import Finding
+from .finding import Finding, side_note_on_response
 from .kubectl import kubectl, on
 from .mutations import mutation_behind
 from .view import Cluster
@@ -16,7 +16,18 @@ _READS = re.compile(r"kubectl (-n \S+ )?(get|describe|logs) ")
 
 def made_safe(found: Finding, cluster: Cluster) -> Finding:
     """Return a finding whose fix names the source of a setting if changing the setting itself would not last."""
+    if response := _of_response(found, cluster):
+        return response
     return _of_injected_container(found) or _of_mutated_pod(found, cluster) or _of_controlled_object(found) or found
+
+
+def _of_response(found: Finding, cluster: Cluster) -> Finding | None:
+    """Return a side note if someone stopped or isolated something clearly after the first symptoms."""
+    if found.app is None or found.made_at is None:
+        return None
+    if cluster.first_symptoms.before(found.made_at.timestamp(), [found.service]) is None:
+        return None
+    return side_note_on_response(found, on(found.about or found.app.owner, "describe"))
 
 
 def _of_injected_container(found: Finding) -> Finding | None:

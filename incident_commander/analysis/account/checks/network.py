@@ -46,6 +46,11 @@ class _Path:
     port: int
     is_assumed: bool = False
 
+    @property
+    def affected(self) -> ServiceName:
+        """The service with the problem. A load balancer that cannot reach its targets shows as their problem."""
+        return (self.target.service if self.caller.kind == "load_balancer" else None) or self.service
+
 
 def blocked_path(account: Account) -> Iterator[Finding]:
     """Report each connection that the network's configuration does not allow, and the outside hosts that fail."""
@@ -89,8 +94,7 @@ def _is_public(host: str) -> bool:
 
 def _finding(path: _Path, block: Block, account: Account) -> Finding | None:
     target, (logged, is_named) = path.target, _timeouts(path, account)
-    # A load balancer that cannot reach its targets shows as a problem of the targets.
-    service = (target.service if path.caller.kind == "load_balancer" else None) or path.service
+    service = path.affected
     since = logged.since if logged else account.onset
     removal = _removal(path, block, since, account)
     blamed = removal or blamed_for(_MOVED, [path.caller, target], since, account)

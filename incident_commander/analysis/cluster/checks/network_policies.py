@@ -99,4 +99,5 @@ def _blocked(app: App, policies: list[NetworkPolicy], traffic: str, victim: App,
         f"Add a rule for this traffic to the network policy {policy.name}, or delete the policy if it is not intended.",
         on(policy, "edit"), policy.written, certainty,
         about=policy, is_dated=False, victims=(victim.service,), shared=f"NetworkPolicy {policy.path}",
+        made_at=min(each.created for each in policies),
     )  # fmt: skip

@@ -4,7 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ....domain.cluster import DaemonSet, Node, Template, quantity, quantity_text
 from ....domain.texts.wording import counted, listed
@@ -97,7 +97,8 @@ def _explained(trouble: Trouble, obstacle: Obstacle, placement: Placement) -> Fi
             reason = f"every node that could run them is cordoned: {_named(nodes)}"
             fix = "Uncordon each node once its maintenance is finished, or add a node."
             command = kubectl("", "uncordon", *(node.name for node in nodes[:_NAMED_NODES]))
-            return replace(_finding(trouble, reason, fix, command, None), shared="cordon", about=nodes[0])
+            found = _finding(trouble, reason, fix, command, None)
+            return replace(found, shared="cordon", about=nodes[0], made_at=_last_cordoned(nodes, placement.cluster))
         case "port":
             fix = f"Remove the hostPort from {app.name}, choose another port, or add a node."
             return _finding(trouble, f"their host port {subject} is in use on every available node", fix, edit)
@@ -115,6 +116,13 @@ def _explained(trouble: Trouble, obstacle: Obstacle, placement: Placement) -> Fi
             reason = f"every available node would violate their topology spread constraint on {subject}"
             fix = f"Set whenUnsatisfiable to ScheduleAnyway in {app.name}, or add a node where the spread needs one."
             return _finding(trouble, reason, fix, edit)
+
+
+def _last_cordoned(nodes: Sequence[Node], cluster: Cluster) -> datetime | None:
+    """Return when the last of some nodes was cordoned, or None if no event or taint says so."""
+    events = (each.last for node in nodes for each in cluster.events(node) if each.reason == "NodeNotSchedulable")
+    taints = (each.time_added for node in nodes for each in node.spec.taints if each.key.endswith("/unschedulable"))
+    return max((*events, *filter(None, taints)), default=None)
 
 
 def _is_intended(trouble: Trouble, cluster: Cluster) -> bool:

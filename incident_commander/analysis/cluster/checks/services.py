@@ -220,10 +220,10 @@ def _scaled_to_zero(
     what = f"{workload.kind} {app.name} is scaled to zero replicas"
     what += f", so Service {services[0].name} has no endpoints." if services else "."
     certainty = CERTAIN if app.service in cluster.needed else PROBABLE if scaled and services else LATENT
+    since, is_dated = max(scaled, default=workload.written), bool(scaled or workload.metadata.managed_fields)
     yield Finding(
         app, "service_down", what, f"Scale {app.name} back up, unless it was stopped on purpose.",
-        on(workload, "scale", "--replicas=1"), max(scaled, default=workload.written), certainty,
-        is_dated=bool(scaled or workload.metadata.managed_fields),
+        on(workload, "scale", "--replicas=1"), since, certainty, is_dated=is_dated, made_at=since,
     )  # fmt: skip
 
 
