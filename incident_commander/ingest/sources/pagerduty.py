@@ -197,7 +197,7 @@ def _read_payload(value: JsonValue, client: str, received_at: datetime, notes: l
         stated = _worst(group, stated, notes)
     elif client == _GRAFANA and stated == "critical":
         stated = stated_severity(details) or stated
-    assumes = is_assumed(stated, _label_sets(nested | details, group), [word], places["source"])
+    assumes = is_assumed(stated, _label_sets(nested | details, group), [word], places.get("source", ""))
     if group is not None and group.common:
         listed = {"labels of the event": ", ".join(f"{name} = {text}" for name, text in places.items())}
         return _Said(

@@ -88,9 +88,9 @@ async def prepare(
     if addressed:
         record = await recent_record(unit, incident.updated({"title": title, "taken_by": paging.holder}))
         if (notified := update.known) and notified.plan not in (None, before and before.plan):
-            told = {*paging.audience, *(name for each in addressed for name in each.channels)}
+            channels = {*paging.audience, *(name for each in addressed for name in each.channels)}
             addressed = with_approvers(
-                addressed, approvers_to_ask(record, paging, routing, told, now), notified.severity
+                addressed, approvers_to_ask(record, paging, routing, channels, now), notified.severity
             )
         notifications = await written(unit, record, addressed, ops, now, history.model_opinion)
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)

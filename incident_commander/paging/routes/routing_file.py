@@ -226,7 +226,9 @@ class RoutingFile(Value):
         for route in self.routes:
             for name in (*route.notify, *route.then):
                 if name not in known:
-                    raise _bad_name(name, f"a route notifies {name!r}, which is not in this file{nearest(name, known)}")
+                    raise _bad_name(
+                        name, f"a route notifies {name!r}, which is not in this file{nearest(name, tuple(known))}"
+                    )
         if not self.routes[-1].is_for_all:
             raise ValueError(
                 "the last route has conditions, so nobody would be notified of other incidents; "
