@@ -79,9 +79,9 @@ async def test_an_ordered_stateful_set_names_the_pod_that_a_person_must_delete(t
 @pytest.mark.full
 async def test_a_rollback_undoes_a_later_release_too_if_its_reference_includes_it(team: Team) -> None:
     team.deploy()
-    team.release(containers=[container("1.1")])
+    team.patch(spec={"template": {"spec": {"containers": [container("1.1")]}}})
     team.ready()
-    team.release(containers=[container("1.2")])
+    team.patch(spec={"template": {"spec": {"containers": [container("1.2")]}}})
     uid = team.ready().metadata.uid[:7]
     async with acting(team) as executor:
         await executor.execute(CATALOGUE.action("rollback", "checkout", {"reference": f"rev2-{uid}..rev3-{uid}"}), "k")
