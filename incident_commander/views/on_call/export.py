@@ -13,6 +13,7 @@ from ...paging.schedules.turns import Turn
 
 EXPORTED = timedelta(days=90)
 """How far into the future shifts are exported. Schedules that are imported from calendars cover a shorter period."""
+_END = b"END:VCALENDAR\r\n"
 _REFRESH = timedelta(hours=1)
 _LOOK_BACK_DAYS = (8, 64, 512, 4096, 32768)
 """How far back to look for the start of a running shift. Each step is tried only if the one before it is too short."""
@@ -26,6 +27,7 @@ def calendar_of(on_call: OnCall, schedule: str, person: str, now: datetime) -> b
     calendar.add("X-WR-CALNAME", ": ".join(filter(None, ("On call", schedule, person))))
     calendar.add("REFRESH-INTERVAL", icalendar.vDuration(_REFRESH), parameters={"VALUE": "DURATION"})
     calendar.add("X-PUBLISHED-TTL", icalendar.vDuration(_REFRESH))
+    events: list[bytes] = []  # as text, because thousands of event objects cause long garbage collections
     today = now.replace(hour=0, minute=0, second=0, microsecond=0)
     for name in [schedule] if schedule else on_call.schedules:
         turns = _whole_turns(on_call, name, today - BEHIND, today + EXPORTED)
@@ -41,9 +43,9 @@ def calendar_of(on_call: OnCall, schedule: str, person: str, now: datetime) -> b
                 event.add("DTEND", end)
                 event.add("SUMMARY", f"On Call - {who} - {name}")
                 event.add("TRANSP", "TRANSPARENT")
-                calendar.add_component(event)
+                events.append(event.to_ical())
     written: bytes = calendar.to_ical()
-    return written
+    return b"".join((written.removesuffix(_END), *events, _END))
 
 
 def _whole_turns(on_call: OnCall, schedule: str, start: datetime, end: datetime) -> tuple[Turn, ...]:
