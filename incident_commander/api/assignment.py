@@ -18,7 +18,7 @@ from .problems import Refused
 from .services import ApiServices
 
 LONGEST_NAME = 64
-_CHOOSE_ANOTHER = "choose a person from the routes file who has a channel"
+_CHOOSE_ANOTHER = "choose a person in the routes who has a channel"
 
 
 def _name(written: str) -> str:
@@ -98,8 +98,12 @@ def taking_router(services: ApiServices) -> APIRouter:
         within = {True: None, False: (), None: operator.rights.within("respond")}[all_teams]
         channels = routing.channels_of(name) if all_teams is False or (is_person and not all_teams) else ()
         found = await share_of(database, routing, incident_id, Responder(name, channels, within))
-        if all_teams or name != operator.name:
-            await entitlement_of(services, operator).to_take(incident_id, found)
+        entitlement = entitlement_of(services, operator)
+        if all_teams:
+            await entitlement.to_take(incident_id, found)
+        elif name != operator.name:
+            theirs = await share_of(database, routing, incident_id, Responder.person(routing, name, within))
+            await entitlement.to_take(incident_id, theirs)
         return found
 
     @router.post(

@@ -74,6 +74,7 @@ def regrouping_router(services: ApiServices) -> APIRouter:
     async def split_incident(incident_id: IncidentKey, request: Request, operator: Acting) -> Incident:
         asked = await read_as(SplitAsked, request)
         context, alerts = await services.intake.live_context(), [Fingerprint(alert) for alert in asked.alerts]
+        await entitlement_of(services, operator).to_move(IncidentId(incident_id), *alerts)
         return await split(services.database, context, IncidentId(incident_id), alerts, operator.name, asked.reason)
 
     @router.post(

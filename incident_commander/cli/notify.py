@@ -144,13 +144,9 @@ def _route_lines(period: Period, routing: Routing, start: str) -> Iterator[str]:
     numbers = {id(each): number for number, each in enumerate(routing.file.routes, 1)}
     for route in period.routes:
         matches = f"Route {numbers[id(route)]} matches ({route.conditions or 'it has no conditions'})."
-        why = "It also applies, because the first route depends on a synonym or on a changed service name."
+        why = "It also applies, because the first route does not match exactly or the service was renamed."
         yield f"{start}{matches}" if route is period.route else f"{matches} {why}"
 
 
 def _paged(due: DuePage) -> str:
-    return (
-        f"{due.channel} (the fallback, because the route reaches nobody)"
-        if due.change == "unreachable"
-        else due.channel
-    )
+    return f"{due.channel} (because nobody on the route can be reached)" if due.change == "unreachable" else due.channel

@@ -21,7 +21,7 @@ from .options import By
 T = TypeVar("T")
 Name = Annotated[str, typer.Argument(help="The person's name or email address.")]
 Roles = Annotated[list[str], typer.Argument(help="Roles such as viewer, responder:SERVICE, approver:@TEAM or admin.")]
-Yes = Annotated[bool, typer.Option("--yes", help="Do not ask in a terminal before the person loses a channel.")]
+Yes = Annotated[bool, typer.Option("--yes", help="Skip the confirmation if the person would lose a channel.")]
 
 app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 

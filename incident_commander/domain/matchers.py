@@ -58,27 +58,28 @@ def parse_matchers(written: Iterable[str]) -> tuple[LabelMatcher, ...]:
 
 
 @lru_cache(maxsize=1024)
-def expression(pattern: str) -> Callable[[str], bool]:
-    """Return a function that tests whether a whole text matches a regular expression, ignoring letter case.
+def expression(pattern: str, *, ignores_case: bool = True) -> Callable[[str], bool]:
+    """Return a function that tests whether a whole text matches a regular expression.
 
     The test takes linear time, because it uses Rust's engine, whose syntax is almost that of Alertmanager's RE2.
 
     Raises:
         ValueError: The expression is invalid.
     """
+    flags = "is" if ignores_case else "s"
     with suppress(SchemaError):
-        return _compiled(pattern)
+        return _compiled(pattern, flags)
     try:
-        return _compiled(_RE2_TOKEN.sub(_for_rust, pattern))
+        return _compiled(_RE2_TOKEN.sub(_for_rust, pattern), flags)
     except SchemaError as error:
         reason = str(error).splitlines()[-1].strip().removeprefix("SchemaError: ").removeprefix("error: ").rstrip(".")
         advice = "; use .* to match any text" if pattern.startswith("*") else ""
         raise ValueError(f"{pattern[:80]!r} is not a valid regular expression ({reason}){advice}") from None
 
 
-def _compiled(pattern: str) -> Callable[[str], bool]:
+def _compiled(pattern: str, flags: str) -> Callable[[str], bool]:
     # It must also be valid alone, or an unbalanced expression such as `a)|(b` could escape the anchors.
-    for text in (pattern, f"(?is)^(?:{pattern})$"):
+    for text in (pattern, f"(?{flags})^(?:{pattern})$"):
         validator = SchemaValidator(core_schema.str_schema(pattern=text, regex_engine="rust-regex"))
     return validator.isinstance_python
 

@@ -4,11 +4,13 @@ Each decision is remembered for future grouping.
 """
 
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from datetime import datetime
 from itertools import product
 
 from ..domain.alert import is_worse
 from ..domain.base import Fingerprint, IncidentId, JsonObject
+from ..domain.event import EventKind
 from ..domain.incident import Incident
 from ..domain.reason_codes import CodedReason, ReasonCode, coded_reason
 from ..store import Database, GroupingDecision, Relation, StoredAlert, Unit
@@ -19,6 +21,7 @@ from .grouping_upkeep import tie
 from .placement import Placement
 from .relations import RELATIONS, Subject, relation_by
 from .start import Onset, common_start, restarted
+from .words.severity import UNSTATED
 
 _MOST_PAIRS = 100
 """The maximum number of alert rule pairs that are stored for one manual grouping decision.
@@ -26,6 +29,7 @@ _MOST_PAIRS = 100
 This allows ten rules in each of the two groups of alerts. More rules than that indicate an alert storm.
 """
 
+_REPORTS: tuple[EventKind, ...] = ("alert.grouped", "alert.resent")
 _OUTLASTED = "It began long before the outage that it was merged with, and is still firing after it."
 _MOST_LEFT_OVER, _ARRIVALS_READ = 20, 200
 """Older alerts that outlast an outage move to a new incident only if at most `_MOST_LEFT_OVER` are firing."""
@@ -61,11 +65,12 @@ async def merge(
     if into == merged:
         raise CannotRegroup(f"incident {into!r} cannot be merged with itself")
     why = f"{by} merged {merged} into this incident: {reason}"
+    assumptions = _Assumptions(merged)
     while True:
         async with database.write() as unit:
             await _unfinished(unit, into)
             other = await _real(unit, merged)
-            batch = await unit.alerts.stored_of_incident(merged)
+            batch = await assumptions.restored(unit, await unit.alerts.stored_of_incident(merged))
             if learn and batch:
                 staying = await unit.alerts.stored_of_incident(into)
                 await _learn(unit, context, batch, staying, by=by, reason=reason, together=True)
@@ -154,7 +159,7 @@ async def split_left_over(unit: Unit, context: Context, incidents: Collection[In
         if not 0 < count.firing < count.total or count.firing > _MOST_LEFT_OVER:
             continue
         source = await unit.incidents.get(key)
-        if not (left := await _left_over(unit, source)):
+        if not (left := await _Assumptions(key).restored(unit, await _left_over(unit, source))):
             continue
         to = await _move_to(unit, context, left[0], None, f"It was split from {key}. {_OUTLASTED}", "outlasted_outage")
         for stored in left[1:]:
@@ -227,7 +232,33 @@ async def _taken_out(
     if missing := set(fingerprints) - {stored.alert.fingerprint for stored in moved}:
         raise CannotRegroup(f"incident {incident_id!r} has no alert {min(missing)!r}; its page lists its alerts")
     others = await unit.alerts.stored_of_incident(incident_id)
-    return moved, [stored for stored in others if stored.alert.fingerprint not in fingerprints]
+    staying = [stored for stored in others if stored.alert.fingerprint not in fingerprints]
+    return await _Assumptions(incident_id).restored(unit, moved), staying
+
+
+class _Assumptions:
+    """Restores `assumes_severity` in an incident's stored alerts, so that moving an alert does not mute it.
+
+    Only the ledger has that flag. It is read once, and only if an alert has the default severity.
+    """
+
+    def __init__(self, incident_id: IncidentId) -> None:
+        self._incident_id = incident_id
+        self._is_assumed: dict[str, bool] | None = None
+
+    async def restored(self, unit: Unit, alerts: Sequence[StoredAlert]) -> list[StoredAlert]:
+        if all(each.alert.severity != UNSTATED for each in alerts):
+            return list(alerts)
+        if self._is_assumed is None:
+            newest = await unit.paging.newest_sequence()
+            facts = await unit.paging.of_incident(self._incident_id, newest, _REPORTS)
+            reports = (each.payload for each in facts if each.kind in _REPORTS)
+            self._is_assumed = {str(each["fingerprint"]): "assumes_severity" in each for each in reports}
+        flags = (self._is_assumed.get(each.alert.fingerprint, False) for each in alerts)
+        return [
+            replace(each, alert=each.alert.updated({"assumes_severity": flag}))
+            for each, flag in zip(alerts, flags, strict=True)
+        ]
 
 
 async def _move_to(

@@ -52,7 +52,7 @@ _CHANGES: dict[Change, str] = {
     "cause": "new diagnosis",
     "service": "more services affected",
     "model": "the model's conclusion",
-    "unreachable": "nobody else can be reached",
+    "unreachable": "the people on call cannot be reached",
 }
 _UNREACHABLE = "You are paged because nobody on this alert's route can be reached. Check their channels afterwards.\n"
 
@@ -303,7 +303,9 @@ def assignment_line(record: IncidentRecord) -> str:
     if event.kind == "incident.handed_over":
         return f"{actor} handed this incident over to {person}, who has not acknowledged it yet.{reason}"
     is_for_team = "scope" in event.payload and not record.incident.taken_by
-    if event.payload.get("assigned") and (is_for_team or record.incident.taken_by):
+    if event.payload.get("assigned") and is_for_team:
+        return f"{actor} has acknowledged for one team on behalf of {person}, but another team is still being paged."
+    if event.payload.get("assigned") and record.incident.taken_by:
         return f"{actor} acknowledged this incident on behalf of {person}, so it will not page {person} again.{reason}"
     if is_for_team:
         return f"{person} has acknowledged for their own team, but another team is still being paged."

@@ -171,7 +171,7 @@ class Matcher:
 
     def _fits_exactly(self, pattern: str, value: str) -> bool:
         if self.syntax == "expression":
-            return expression(pattern)(value)
+            return expression(pattern, ignores_case=False)(value)
         return value == pattern or (self.syntax != "literal" and fnmatchcase(value, pattern))
 
     def holds_for(self, values: tuple[str, ...], is_from_production: bool) -> bool:

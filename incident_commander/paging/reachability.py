@@ -6,6 +6,7 @@ from datetime import datetime
 
 from ..domain.alert import URGENT
 from ..domain.texts.messages import some_of
+from ..domain.texts.wording import counted
 from .decisions.fallback import admins, fallback_chain, needed_channels, on_call
 from .routes.routing import Chain, Recipient, RouteCriteria, Routing
 
@@ -28,8 +29,9 @@ class LostRoutes:
     @property
     def description(self) -> str:
         """Sentences that say what is wrong, what happens to an alert, and what to do."""
-        routes = f"route{'s' if len(self.numbers) > 1 else ''} {some_of([str(n) for n in self.numbers], _MOST_NAMED)}"
-        instead = "Nobody else can be reached either."
+        more = f" or on {counted(len(self.numbers) - 1, 'other route')}" if len(self.numbers) > 1 else ""
+        routes = f"route {self.numbers[0]}{more}"
+        instead = "No admin and nobody else on call can be reached either."
         if self.stand_ins:
             instead = f"They page {some_of(self.stand_ins, _MOST_NAMED)} instead."
         return f"{REACHES_NOBODY}: nobody on {routes} has a working channel. {instead} Add or repair a channel."

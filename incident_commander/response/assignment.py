@@ -158,7 +158,7 @@ def can_be_told(routing: Routing, name: str) -> bool:
 
 def _require_reachable(routing: Routing, name: str) -> None:
     if not can_be_told(routing, name):
-        why = "they have no channel" if routing.person(name) else "the routes file has no person with this name"
+        why = "they have no channel" if routing.person(name) else "the routes have no person with this name"
         raise UnknownPerson(f"{name} cannot be paged, because {why}")
 
 

@@ -21,11 +21,13 @@ class Readiness(Value):
         signed_in_until: When the session expires. It is empty if a proxy signs the viewer in.
         stays_signed_in: Whether the session outlasts the browser, or the viewer has no choice about that.
         approval: Whether the viewer may approve fixes, and whom to ask if not.
+        has_approver: Whether the viewer or somebody else can approve.
     """
 
     signed_in_until: str = ""
     stays_signed_in: bool = False
     approval: str = ""
+    has_approver: bool = False
 
 
 async def readiness_of(identity: Identity, policy: Policy, who: Operator) -> Readiness:
@@ -35,13 +37,15 @@ async def readiness_of(identity: Identity, policy: Policy, who: Operator) -> Rea
     life = session.expires_at - session.created_at if session else timedelta.max
     named, is_open = _policy_approvers(policy)
     if who.rights.has_somewhere("approve") and (is_open or who.name in named):
-        approval = _own_right(who, has_named_approvers=bool(named))
+        able, approval = [who.name], _own_right(who, has_named_approvers=bool(named))
     else:
-        approval = f"You cannot approve fixes. {await _whom_to_ask(identity, who, () if is_open else named)}"
+        able = await _approvers(identity, who, () if is_open else named)
+        approval = f"You cannot approve fixes. {whom_to_ask(able)}"
     return Readiness(
         signed_in_until=session.expires_at.isoformat() if session else "",
         stays_signed_in=life > SHORT_SESSION,
         approval=approval,
+        has_approver=bool(able),
     )
 
 
@@ -51,14 +55,14 @@ def _own_right(who: Operator, *, has_named_approvers: bool) -> str:
     return f"{right} The policy may reserve some fixes for other people." if has_named_approvers else right
 
 
-async def _whom_to_ask(identity: Identity, who: Operator, named_by_policy: Sequence[str]) -> str:
+async def _approvers(identity: Identity, who: Operator, named_by_policy: Sequence[str]) -> list[str]:
     """Name those who can approve for the services of `who`, or for all services if `who` is not limited to some."""
     accounts = identity.accounts
     async with accounts.database.read() as unit:
         everybody = await unit.accounts.all()
     services = who.rights.within("respond") or ("",)
     lists = (approvers(everybody, each, named_by_policy, accounts.teams, accounts.group_roles) for each in services)
-    return whom_to_ask(sorted({name for names in lists for name in names}))
+    return sorted({name for names in lists for name in names})
 
 
 def _policy_approvers(policy: Policy) -> tuple[list[str], bool]:

@@ -50,6 +50,7 @@ async def test_no_request_of_a_limited_role_stops_another_team(team):
         (f"{team.shared}/take", {"all_teams": True}),
         (f"{team.shared}/hand-over", {"to": "dora", "all_teams": True}),
         (f"{team.shared}/alerts/{foreign}/move", {"to": own, "reason": "same"}),
+        (f"{team.shared}/split", {"alerts": [foreign], "reason": "other"}),
         (f"{own}/merge", {"incident_id": team.shared, "reason": "same"}),
     ):
         refused = await team.ana.post(f"/api/incidents/{path}", json=body)
@@ -82,6 +83,8 @@ async def test_a_limited_role_cannot_acknowledge_in_the_name_of_another_team_or_
     assert (await team.ana.post(f"/api/incidents/{team.shared}/take", json={"by": "dora"})).status_code == 403
     link = notifications.links.link(team.shared, person="ana", now=datetime.now(UTC))
     assert "all teams" not in (await team.visitor().get(link)).text
+    (await team.operator.delete("/api/people/Ana")).raise_for_status()
+    await team.commander.operations.personal_channels.load()  # losing the account must not widen the link
     (await team.visitor().post(link, params={"all_teams": True})).raise_for_status()
     assert await unanswered(team) == ["dora"]
 

@@ -8,6 +8,7 @@ from incident_commander.ingest.opsgenie.alerts import read_alert
 from incident_commander.ingest.sources.generic import parse_generic
 from incident_commander.ingest.sources.pagerduty import parse_pagerduty
 from incident_commander.ingest.words.severity import has_assumed_severity
+from incident_commander.paging.decisions.histories import standing
 from incident_commander.paging.matching import RouteCriteria
 from incident_commander.paging.routes.renamed import renamed_services
 from incident_commander.paging.routes.routing import Routing
@@ -49,6 +50,7 @@ UAT, STAGING, MUTE = {"matchers": "env=uat"}, {"matchers": "env=staging"}, {"not
         ([UAT | MUTE, STAGING], "env=staging", "second"),
         ([UAT, STAGING | MUTE], "env=staging", "first"),
         ([UAT], "env=staging", "first"),
+        ([{"matchers": 'team=~"data|ml"'}, {"matchers": "team=DATA"}], "team=DATA", "first second"),
         ([{"environments": "staging"}, {"environments": "uat"}], "env=uat", "first second"),
         ([{"environments": "production"}, {"services": "shop"}], "env=prod service=shop", "first"),
         ([{"environments": "prod"}], "env=prod", "first"),
@@ -135,12 +137,26 @@ async def test_a_warning_waits_for_working_hours_unless_its_severity_was_assumed
         assert await shop.wait(3600) == ["ana: MEDIUM, needs you"]
 
 
+async def test_an_assumed_severity_does_not_begin_to_wait_when_its_alert_is_moved(tmp_path):
+    routes = 'routes = [{ severities = "medium", hours = "Mon 00:00-13:00 UTC", notify = [] }, { notify = "ana" }]'
+    async with team(tmp_path, routes) as shop:
+        await shop.fire("Slow", "medium")
+        (odd,) = parse_generic({"name": "Odd", "service": "wiki", "env": "other"}, shop.now).alerts
+        await shop.intake.accept([odd])
+        assert await shop.settle() == ["ana: MEDIUM, needs you"]
+        await shop.merge("Slow", odd.fingerprint)
+        _, plan, _ = await standing(shop.database, shop.notifications.routing, (await shop.incident("Slow")).id)
+        assert plan.unanswered_channels == {"ana: json://ana.example"}
+
+
 @pytest.mark.parametrize(
     ("routes", "warning"),
     [
         ([UAT, STAGING], "Routes 1 and 2 differ only in a synonym"),
-        ([UAT, UAT], "Route 2 can never match, because route 1 has the same conditions"),
-        ([{}], "Route 2 can never match, because route 1 has no conditions"),
+        ([UAT, UAT], "Route 2 can never match, because route 1 matches all its alerts"),
+        ([{}], "Route 2 can never match"),
+        ([{"services": "pay-*"}, {"services": "pay-eu"}], "Route 2 can never match"),
+        ([{"services": "shop"}, {"services": "shop", "severities": "critical"}], "Route 2 can never match"),
     ],
 )
 def test_a_route_that_cannot_match_on_its_own_gets_a_warning(routes, warning):

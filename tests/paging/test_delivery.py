@@ -8,11 +8,13 @@ import pytest
 from apprise.plugins.pushover import NotifyPushover
 
 from incident_commander.paging.channels import Channel, channel
+from incident_commander.paging.delivery.batch import message_of
+from incident_commander.paging.delivery.publishing import of_installation
 from incident_commander.paging.trial import TooManyTests
 from incident_commander.store import Outbox
 
 from ..telemetry.json_server import Reply, json_server
-from .team import Team, team
+from .team import MONDAY_NOON, Team, team
 
 SEND = Channel.send
 CHAIN = '[[routes]]\nnotify = "ana"\nthen = "ben"\ntake_within_minutes = 10'
@@ -209,3 +211,12 @@ async def test_pushover_stops_repeating_only_for_the_team_that_has_acknowledged(
     assert tags["ana"] != tags["ben"]
     cancelled = [each.path for each in server.requests if "receipts" in each.path]
     assert cancelled == [f"/1/receipts/cancel_by_tag/{tags['ana']}.json"]
+
+
+def test_combined_notices_are_not_called_incidents():
+    shifts, gap = (
+        of_installation(each, "text", "medium", (), MONDAY_NOON) for each in ("Your shifts have changed", "A gap")
+    )
+    incident = shifts.updated({"incident_id": "inc-1"})
+    assert message_of([shifts, gap]).subject == "Your shifts have changed, and 1 other notice"
+    assert message_of([shifts, incident]).subject == "MEDIUM: 1 incident (1 need you) and 1 notice"

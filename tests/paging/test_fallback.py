@@ -23,7 +23,7 @@ TOLD = "chat: CRITICAL"
 
 
 def fallback(*people):
-    return [f"{name}: CRITICAL, nobody else can be reached" for name in people]
+    return [f"{name}: CRITICAL, the people on call cannot be reached" for name in people]
 
 
 async def notifications_row(shop):
@@ -59,7 +59,7 @@ async def test_without_anybody_to_page_the_chat_is_told_once_and_the_heartbeat_s
     ) as shop:
         row = await notifications_row(shop)
         assert (row.state, health_summary([row]).emergency) == ("down", REACHES_NOBODY)
-        assert "Nobody else can be reached either" in await shop.notifications.problem()
+        assert "nobody else on call can be reached either" in await shop.notifications.problem()
         assert await shop.fire("Secret", service="payroll") == [TOLD]
         message = shop.attempts[-1].message
         assert not {"Secret", "payroll", "/api/ack/", "inc-"} & {*message.subject.split(), *message.body.split()}
@@ -83,6 +83,14 @@ async def test_an_admin_who_is_not_in_the_routes_is_paged_on_their_own_channel(t
         assert await shop.fire("Errors") == [*fallback("SMS"), TOLD]
         assert "/api/ack/" in next(each.message.link for each in shop.attempts if each.to == "SMS")
         assert await shop.acknowledge_for_team("Errors", "Zoe") == await shop.wait(3600) == []
+
+
+async def test_a_route_without_a_channel_is_an_emergency_although_the_default_route_stands_in(tmp_path):
+    routes = 'people.una.notify = []\nroutes = [{ services = "vault", notify = "una" }, { notify = "ana" }]'
+    async with team(tmp_path, routes) as shop:
+        await shop.give_roles(cy="admin")
+        assert ((await notifications_row(shop)).state, await shop.notifications.problem()) == ("down", "")
+        assert await shop.fire("Sealed", service="vault") == [*fallback("ana"), TOLD, *fallback("cy")]
 
 
 async def test_many_lost_pages_reach_the_admin_as_one_message(tmp_path):

@@ -259,12 +259,18 @@ def _escalate(
     owed, next_at = _channels_to_page(incident, history, routed, chain, always, escalation, now)
     found.wait_until(next_at)
     escalation = _queue(
-        found, routed.route.key, escalation, owed, routed.lead.condition, len(chain.steps), change or "new"
+        found, routed.route.key, escalation, owed, routed.lead.condition, len(chain.steps), _why(change, routed, chain)
     )
     paged = {each.channel for each in escalation.pages}
     found.audience += first_channels(chain.steps[0])
     found.audience += (name for step in chain.steps[1:] for name in first_channels(step) if name in paged)
     return escalation if escalation.pages else None
+
+
+def _why(change: Change | None, routed: RouteAlerts, chain: Chain) -> Change:
+    """Return the reason that a route's pages give. People who stand in for an unreachable team are told so."""
+    has_stand_ins = chain.is_unstaffed and any(each.is_person for each in chain.steps[0])
+    return "unreachable" if has_stand_ins and routed.unseen else change or "new"
 
 
 def _attended_until(history: History, routed: RouteAlerts) -> int:

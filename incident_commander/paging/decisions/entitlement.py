@@ -49,13 +49,14 @@ class Entitlement:
         """Check that the responder may merge this incident into another one, which closes it."""
         await self._check(incident_id, "merge that incident into another one", self._firing)
 
-    async def to_move(self, incident_id: IncidentId, alert: Fingerprint) -> None:
-        """Check that the responder may move an alert to another incident, which may be snoozed or acknowledged."""
+    async def to_move(self, incident_id: IncidentId, *alerts: Fingerprint) -> None:
+        """Check that the responder may move alerts to another or a new incident, which ends their escalation here."""
 
         def affected(plan: PagingPlan, _: History) -> Iterable[Condition]:
-            return (each.condition for _, each in foreign_alerts(plan, self.responder) if alert in each.alerts)
+            foreign = foreign_alerts(plan, self.responder)
+            return (each.condition for _, each in foreign if not each.alerts.isdisjoint(alerts))
 
-        await self._check(incident_id, "move this alert", affected)
+        await self._check(incident_id, "move these alerts" if len(alerts) > 1 else "move this alert", affected)
 
     async def to_snooze(self, incident_id: IncidentId) -> None:
         """Check that the responder may snooze an incident. If nothing is firing, that covers its last alerts."""

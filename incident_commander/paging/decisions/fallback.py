@@ -19,9 +19,11 @@ def needed_channels(routing: Routing, route: Route, chain: Chain, now: datetime)
 
     If the route is meant for people, a chat does not count, but a paging service such as PagerDuty does.
     """
-    recipients = [each for step in chain.steps for each in step if not (chain.is_last_resort and each.is_person)]
-    names = (person for name in (*route.notify, *route.then) for person in routing.names_of(name, now))
+    names = [person for name in (*route.notify, *route.then) for person in routing.names_of(name, now)]
     is_for_people = any(routing.named[name].is_person for name in names)
+    recipients = [each for step in chain.steps for each in step]
+    if chain.is_unstaffed:  # those who stand in are paged, but do not count
+        recipients = [routing.named[name] for name in names]
     return {
         name
         for each in recipients

@@ -7,6 +7,7 @@ from ...domain.alert import SEVERITIES
 from ...domain.base import IncidentId
 from ...domain.event import INSTALLATION
 from ...domain.notification import Delivery, Notification
+from ...domain.texts.wording import counted
 from ..channels import Message
 
 Waiting = Mapping[int, tuple[Notification, Delivery]]
@@ -110,11 +111,7 @@ def message_of(
         footer = f"Acknowledge: {links[0]}" if links[0] else ""
         message = first.subject, first.body, first.severity, first.urgent, first.ending, key, first.acknowledging
         return Message(*message, footer=footer, link=links[0] or first.link)
-    asking = sum(each.audience == "on_call" and not each.ending for each in listed)
-    ended = sum(each.ending for each in listed)
-    counts = ((asking, "need you"), (len(listed) - asking - ended, "for information"), (ended, "over"))
-    told = ", ".join(f"{count} {what}" for count, what in counts if count)
-    subject = f"{first.severity.upper()}: {len(listed)} incidents ({told})"
+    subject = _subject_of_list(listed)
 
     def written(*, in_detail: bool) -> Message:
         body = "\n\n".join(_entry(each, link, in_detail=in_detail) for each, link in zip(listed, links, strict=True))
@@ -122,6 +119,19 @@ def message_of(
 
     detailed = written(in_detail=len(listed) <= MOST_IN_DETAIL)
     return detailed if fits(detailed) else written(in_detail=False)
+
+
+def _subject_of_list(listed: Sequence[Notification]) -> str:
+    """Return the subject of a list of incidents, of notices such as changed shifts, or of both."""
+    incidents = [each for each in listed if each.incident_id != INSTALLATION]
+    if not incidents:
+        return f"{listed[0].subject}, and {counted(len(listed) - 1, 'other notice')}"
+    asking = sum(each.audience == "on_call" and not each.ending for each in incidents)
+    ended = sum(each.ending for each in incidents)
+    counts = ((asking, "need you"), (len(incidents) - asking - ended, "for information"), (ended, "over"))
+    told = ", ".join(f"{count} {what}" for count, what in counts if count)
+    notices = f" and {counted(len(listed) - len(incidents), 'notice')}" if len(incidents) < len(listed) else ""
+    return f"{listed[0].severity.upper()}: {counted(len(incidents), 'incident')} ({told}){notices}"
 
 
 def _topic(notification: Notification) -> IncidentId | str:

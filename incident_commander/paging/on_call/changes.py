@@ -121,6 +121,8 @@ class Comparison:
         if not self.after.on_call.is_known(new):
             unread = f"{outgoing} may go off call for {new}, because its calendar is read only after you save."
             return unread if was.people else ""
+        if was.people and not will_be.people:
+            return f"{outgoing} would go off call for {new} immediately, and nobody would take over."
         if set(was.people) != set(will_be.people):
             return f"{incoming} would be on call for {new} immediately, instead of {outgoing}."
         return self._moved_handover(new, was, will_be)

@@ -6,6 +6,7 @@ result in a single notice.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
@@ -102,7 +103,10 @@ def _due(on_call: OnCall, before: Mapping[str, _Announced], now: datetime) -> di
 
 def _paged_names(notifications: Notifications, alerts: Iterable[Alert], now: datetime) -> set[str]:
     """Return the schedules, people and channels in the routes of an incident's alerts."""
-    routes = (route for each in alerts for route in notifications.routing.routes_for(RouteCriteria.of(each), now))
+    stated = [RouteCriteria.of(each) for each in alerts]
+    # A warning that waits for working hours is an open incident too, and an assumed severity finds its later route.
+    criteria = (*stated, *(replace(each, assumes_severity=True) for each in stated if each.severity == "medium"))
+    routes = (route for each in criteria for route in notifications.routing.routes_for(each, now))
     return {name for route in routes for name in (*route.notify, *route.then)}
 
 

@@ -62,7 +62,7 @@ class PersonalChannels:
         """Apply the changes that any worker has stored. Every worker calls this regularly."""
         async with self._loading:
             accounts = await self._read()
-            await self._routing.replace_accounts([self._for_paging(each) for each in accounts if not each.revoked])
+            await self._routing.replace_accounts([self._for_paging(each) for each in accounts])
 
     async def _read(self) -> Sequence[StoredAccount]:
         """Read the channels and templates if they have changed, and return the accounts."""
@@ -75,7 +75,7 @@ class PersonalChannels:
             return await unit.accounts.all()
 
     def _for_paging(self, account: StoredAccount) -> Account:
-        entries = self.entries(account.name)
+        entries = () if account.revoked else self.entries(account.name)
         return Account(
             account.name,
             self._accounts.rights_of(account),

@@ -134,7 +134,7 @@ class Directory:
         return next((self._accounts[name.casefold()] for name in names if name.casefold() in self._accounts), None)
 
     def accounts(self) -> Iterable[Account]:
-        """Return all accounts whose access has not been revoked."""
+        """Return all accounts. A revoked account has neither rights nor channels."""
         return self._accounts.values()
 
     def _add_file(self, file: RoutingFile, known: Sequence[Mapping[str, _Entry]]) -> dict[str, Recipient]:

@@ -36,14 +36,14 @@ class Chain:
         wait: The delay between the delivery of one step's notification and the start of the next step.
         rounds: The number of passes through the steps, or None to repeat them until somebody acknowledges.
         waits_until: The start of the next shift, if the alert waits for it.
-        is_last_resort: Whether everybody is notified, because nobody who is responsible for the route has a channel.
+        is_unstaffed: Whether the route is meant for people of whom none has a channel, so that others stand in.
     """
 
     steps: tuple[Step, ...]
     wait: timedelta
     rounds: int | None
     waits_until: datetime | None = None
-    is_last_resort: bool = False
+    is_unstaffed: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,8 +98,9 @@ class Routing:
         return self.directory.named
 
     async def prepare(self, file: RoutingFile) -> None:
-        """Create a file's channels in another thread, so that switching to it is quick. Raises BadChannel."""
+        """Do the slow work for a file in another thread, so that switching to it is quick. Raises BadChannel."""
         self._prepared = await asyncio.to_thread(self._directory_of, file)
+        await asyncio.to_thread(lambda: file.warnings)  # the result is cached
 
     async def replace(self, file: RoutingFile) -> None:
         """Switch to another routes file, after reading any calendars that it adds.
@@ -159,18 +160,15 @@ class Routing:
         later = [self.recipients_of(name, now) for name in route.then]
         shifts = {} if severity in URGENT else {name: at for name in route.notify if (at := self._gap_end(name, now))}
         first: list[Recipient] = []
-        is_last_resort = False
         for name in (each for each in route.notify if each not in shifts):
             found = self.recipients_of(name, now) or self._stand_ins(name, first, later, now)
-            is_last_resort |= not found and bool(self.names_of(name, now))
             first += found or (each for each in self.named.values() if each.is_person and each.is_reachable)
         waits_until = None if _has_person(first) else min(shifts.values(), default=None)
         steps = (
             tuple(dict.fromkeys(first)),
             *(() if waits_until or set(step) <= set(first) else step for step in later),
         )
-        is_last_resort = is_last_resort and not self._has_own_person(route, now)
-        return Chain(steps, route.take_within, self._rounds(route), waits_until, is_last_resort)
+        return Chain(steps, route.take_within, self._rounds(route), waits_until, self._is_unstaffed(route, now))
 
     def _stand_ins(self, name: str, first: Sequence[Recipient], later: Sequence[Step], now: datetime) -> Step:
         """Return who is notified in place of a name in a route's first step that has no recipient."""
@@ -179,8 +177,10 @@ class Routing:
             return next_step
         return tuple(each for step in self.file.routes[-1].notify for each in self.recipients_of(step, now))
 
-    def _has_own_person(self, route: Route, now: datetime) -> bool:
-        return any(_has_person(self.recipients_of(name, now)) for name in (*route.notify, *route.then))
+    def _is_unstaffed(self, route: Route, now: datetime) -> bool:
+        named = (self.named[each] for name in (*route.notify, *route.then) for each in self.names_of(name, now))
+        people = [each for each in named if each.is_person]
+        return bool(people) and not any(each.is_reachable for each in people)
 
     def handed_over(self, chain: Chain, to: str, by: str) -> Chain:
         """Return the chain for alerts that were handed over, which repeats until somebody acknowledges.
@@ -194,7 +194,7 @@ class Routing:
 
         steps = sorted((step for step in chain.steps if step and step != holder), key=is_giver)
         reachable = tuple(each for each in holder if each.is_reachable)
-        return Chain((reachable, *steps), chain.wait, None, is_last_resort=chain.is_last_resort and not reachable)
+        return Chain((reachable, *steps), chain.wait, None, is_unstaffed=chain.is_unstaffed and not reachable)
 
     def person(self, *names: str) -> Recipient | None:
         """Return the person in the routes file who has one of these names or accounts, or None. Case is ignored."""

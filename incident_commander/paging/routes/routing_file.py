@@ -2,7 +2,6 @@
 
 import json
 from collections import Counter
-from collections.abc import Hashable, Iterator, Sequence
 from datetime import datetime, timedelta
 from functools import cached_property
 from pathlib import Path
@@ -24,11 +23,11 @@ from ..matching import (
     RouteCriteria,
     is_about_services,
     label_matchers,
-    meaning_of,
     mistakes,
 )
 from ..schedules.mistakes import check_people, layer_line
 from ..schedules.model import Schedule as Schedule
+from .shadowing import shadowed_routes
 
 
 class RoutingError(ValueError):
@@ -213,7 +212,7 @@ class RoutingFile(Value):
     def warnings(self) -> tuple[str, ...]:
         """A sentence for each pattern or route that cannot match what its author meant, which says what to do."""
         patterns = (f"In route {n}, {each}." for n, route in enumerate(self.routes, 1) for each in route.warnings)
-        return (*patterns, *_repeated_conditions(self.routes))
+        return (*patterns, *shadowed_routes(self.routes))
 
     @model_validator(mode="after")
     def _complete(self) -> Self:
@@ -254,31 +253,6 @@ def load_routing(path: Path) -> RoutingFile:
 
 def _repeated(names: Counter[str]) -> str | None:
     return next((name for name, count in names.items() if count > 1), None)
-
-
-def _repeated_conditions(routes: Sequence[Route]) -> Iterator[str]:
-    """Yield a warning for each route whose alerts all match an earlier route."""
-    first_with: dict[Hashable, int] = {}
-    for_all = next(number for number, route in enumerate(routes, 1) if route.is_for_all)
-    for number, route in enumerate(routes, 1):
-        hours = tuple(each.written for each in route.hours or ())
-        # A mute reads some conditions more strictly, so the same conditions can still match in a later route.
-        meaning = (
-            frozenset(map(meaning_of, route.alert_matchers)),
-            frozenset(route.severities or ()),
-            hours,
-            route.mutes,
-        )
-        earlier = first_with.setdefault(meaning, number)
-        if for_all < number:
-            yield f"Route {number} can never match, because route {for_all} has no conditions. Move or remove it."
-        elif earlier < number and routes[earlier - 1].alert_matchers == route.alert_matchers:
-            yield f"Route {number} can never match, because route {earlier} has the same conditions. Remove one."
-        elif earlier < number and not route.mutes:
-            yield (
-                f"Routes {earlier} and {number} differ only in a synonym or in letter case, so the alerts of route "
-                f"{number} take route {earlier} too. If you mean different values, compare each with =~."
-            )
 
 
 def _bad_name(name: str, message: str) -> PydanticCustomError:

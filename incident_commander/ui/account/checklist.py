@@ -52,10 +52,12 @@ def checklist() -> rx.Component:
             "Get a test page",
             "test",
             has_channel & ChannelsState.tested,
-            channel_rows(muted("Add a device first.")),
+            channel_rows(
+                muted("Add a device first. To test a channel that an admin set for you, use the On call page.")
+            ),
         ),
         _step("Stay signed in", "session", readiness.stays_signed_in, _session()),
-        _step("Know who approves fixes", "approval", readiness.approval != "", rx.el.p(readiness.approval)),
+        _step("Know who approves fixes", "approval", readiness.has_approver, rx.el.p(readiness.approval)),
         phone_sign_in(),
         rx.el.div(
             rx.el.a("Go to the incidents", href="/ops", class_name="secondary"),

@@ -18,8 +18,9 @@ def status_band() -> rx.Component:
     return rx.el.section(
         rx.match(tone, *signs, icon("circle-check")),
         rx.el.p(
-            rx.cond(is_emergency, rx.fragment(rx.el.a(health.emergency, href=PATHS["system"]), ". ")),
-            rx.cond(band.href != "", rx.el.a(headline, href=band.href), headline),
+            rx.cond(is_emergency, rx.el.a(health.emergency, ".", href=PATHS["system"])),
+            " ",
+            rx.cond(band.href != "", rx.el.a(headline, href=band.href), rx.cond(is_emergency, "", headline)),
             class_name="band-headline",
         ),
         rx.el.p(

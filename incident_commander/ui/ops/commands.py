@@ -210,8 +210,8 @@ async def _regroup(operations: Operations, key: IncidentId, entitlement: Entitle
         await merge(database, context, key, other, by, reason, learn=True)
         return Done(f"Merged “{title}” into this incident.")
     alert = Fingerprint(form["fingerprint"])
+    await entitlement.to_move(key, alert)
     if other:
-        await entitlement.to_move(key, alert)
         return Done(f"Moved the alert to “{(await move(database, context, key, alert, other, by, reason)).title}”.")
     new = await split(database, context, key, [alert], by, reason)
     undo = {"do": "merge", "other": new.id, "reason": "it was split off by mistake"}

@@ -45,4 +45,5 @@ def health_summary(rows: Sequence[HealthRow]) -> HealthSummary:
     working = f"{off} of {len(rows)} components {('is' if off == 1 else 'are')} not set up" if off else "All parts work"
     note = f"Check {some_of(failing, 2)}" if failing else working
     emergency = REACHES_NOBODY if any(row.detail.startswith(REACHES_NOBODY) for row in rows) else ""
+    note = "See the reason" if emergency else note
     return HealthSummary(state=groups[0].state, text=groups[0].text, note=note, groups=groups, emergency=emergency)
