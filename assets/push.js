@@ -130,7 +130,7 @@ export function DeviceCheck({ operator, done, onChanged }) {
   const isOwner = Boolean(lost?.push_key);
   return h(
     "div",
-    { id: "device-check", role: "alert", className: "toast" },
+    { id: "device-check", "aria-live": "assertive", className: "toast" },
     lost &&
       h(
         Fragment,

@@ -2,6 +2,7 @@
 
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
+from types import SimpleNamespace
 
 import pytest
 
@@ -23,6 +24,7 @@ from incident_commander.domain.reasoning import AiAnswers, Investigation
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.usage import Cost, Usage
 from incident_commander.paging.incident_text import done_line
+from incident_commander.paging.routes.routing import Routing
 from incident_commander.store.manual_changes import append
 from incident_commander.ui.ops.commands import carry_out
 from incident_commander.views.dashboard.cards import agent_cards
@@ -259,7 +261,7 @@ async def test_an_offer_is_ordered_with_its_arguments():
             return Order(incident_id=incident, plan=story.RAISE_POOL, by=by, reason="", given_at=now, expires_at=now)
 
     class Operations:
-        database, orders = None, Orders()
+        database, orders, notifications = None, Orders(), SimpleNamespace(routing=Routing(()))
 
     (offer,) = suggestions_view(record(*investigation(CAUSE)), NOW).rows[0].offers
     await carry_out(Operations, "Ada", {"do": "order", "incident": story.ID, **dict(offer)})

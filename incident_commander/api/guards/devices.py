@@ -9,6 +9,7 @@ from ...domain.base import Value
 from ...paging.channels.web_push import Subscription
 from ...paging.personal.device_check import DeviceState, KnownDevice, check_device
 from ..body import body_of, read_as
+from ..operators import GUARDED
 from ..services import ApiServices
 
 LONGEST_ENDPOINT = 4096
@@ -45,7 +46,7 @@ class DeviceStatus(Value):
 
 def devices_router(services: ApiServices, identity: Identity) -> APIRouter:
     """Create the route `POST /api/account/devices/check`."""
-    router = APIRouter(tags=["people"])
+    router = APIRouter(tags=["people"], responses=GUARDED)
 
     @router.post(
         "/api/account/devices/check", summary="Check a browser's push subscription", openapi_extra=body_of(DeviceReport)
