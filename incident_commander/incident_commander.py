@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator
 
 from .access import require_safe_bind
 from .access.open_intake import open_intake_warnings
-from .api import shortcut_of
+from .api import prepare_routes, shortcut_of
 from .composition import build, running
 from .domain.settings import Settings
 from .operating.logs import configure_logs
@@ -56,6 +56,7 @@ async def services() -> AsyncIterator[None]:
         logging.getLogger(__name__).warning(warning)
     recordings = Recordings(DemoRuns(), RecordingsFolder(settings.recordings_dir))
     status = load_status_file(settings.status_file)
+    prepare_routes(commander.api)
     async with serving(sockets_of(app), response, recordings, commander.permission, final=(), status_file=status):
         # Exclude everything loaded so far from garbage collection, which would block the event loop for over 0.1 s.
         gc.collect()

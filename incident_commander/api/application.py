@@ -122,3 +122,10 @@ def build_api(services: ApiServices) -> FastAPI:
     if services.assistance is not None:
         app.include_router(mcp_router(services.assistance, permission))
     return app
+
+
+def prepare_routes(app: FastAPI) -> None:
+    """Make FastAPI build all routes now. Otherwise, the first requests would hold up paging for half a second."""
+    unknown = {"type": "http", "method": "GET", "path": "/no such path", "root_path": "", "headers": []}
+    for route in app.routes:
+        route.matches(dict(unknown))
