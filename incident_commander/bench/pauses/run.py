@@ -43,7 +43,7 @@ def pause_figures(team: LargeTeam, parts: Collection[str]) -> Iterator[Figure]:
     """
     if set(parts) != {"file"}:
         with _server(team, has_routes_file=False) as server:
-            yield from server.measure([server.first_import()])
+            yield from server.measure([server.first_read(), server.first_import()])
             requests = {"risks": server.risks, "idle": server.idle, "on-call": server.on_call, "editor": server.editor}
             for part in (each for each in requests if each in parts):
                 yield from server.measure(requests[part]())
@@ -76,6 +76,9 @@ class _Server:
     def measure(self, requests: Iterable[Request]) -> Iterator[Figure]:
         for name, request in requests:
             yield self._runner.run(longest_pause(self._worker, name, request))
+
+    def first_read(self) -> Request:
+        return self._api("list the risks just after the start", "GET", "/api/risks")
 
     def first_import(self) -> Request:
         body = {"revision": 0, "confirm": True, "toml": self._routes_file.read_text()}
