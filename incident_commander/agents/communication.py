@@ -2,8 +2,8 @@
 
 from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
-from ..analysis.anomalies.metric_kinds import meaning_of
 from ..analysis.forecast.limits import time_to_limit
+from ..analysis.meaning.metric_kinds import meaning_of
 from ..analysis.root_cause.leads import Leads
 from ..analysis.root_cause.reading import bad_patterns, began
 from ..analysis.root_cause.resources import is_symptom

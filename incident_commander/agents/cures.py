@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from ..analysis.call_graph import CallGraph
-from ..analysis.cluster.finding import LATENT
+from ..analysis.defects.finding import LATENT
 from ..analysis.root_cause.reading import IncidentReading
 from ..domain.account import Resource
 from ..domain.base import ServiceName

@@ -6,7 +6,7 @@ from dataclasses import replace
 from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.deviations import deviations_seen
 from ..analysis.clues import Lead
-from ..analysis.root_cause.releases import blamed_release
+from ..analysis.root_cause.lead_rules.releases import blamed_release
 from ..analysis.root_cause.resources import fault_shown, harm_now, is_symptom, own_strength, waits_for_callee
 from ..analysis.words import sentence
 from ..domain.ballot import Judgement

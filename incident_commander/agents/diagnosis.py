@@ -9,8 +9,8 @@ from pydantic import Field
 from ..actions.catalogue import load_catalogue
 from ..analysis.changes.effects import flags_read
 from ..analysis.changes.reverting import revert_step
-from ..analysis.facts import form_of
 from ..analysis.logs.database_findings import with_database_findings
+from ..analysis.observations import observation_kind
 from ..analysis.root_cause.headline import false_alarm, headline, second_fault, state_behind
 from ..analysis.root_cause.ranking import Gathered, Ranking, Row, gather, rank
 from ..analysis.root_cause.reading import IncidentReading
@@ -171,7 +171,7 @@ def conclude(
         learned: The weights that this installation has learned. The same limits apply as for `testimony`.
     """
     ranking, reading = rank(gathered, weights, testimony, learned), gathered.context.reading
-    observations, alerting = reading.observations, reading.alerting
+    observations, alerting = reading.telemetry, reading.alerting
     gaps = observations.gaps + _silent(observations)
 
     lead = ranking.hypotheses[0] if ranking.hypotheses else None
@@ -182,7 +182,7 @@ def conclude(
     state = state_behind(lead, gathered.context) if lead else None
     misleading, correction = false_alarm(gathered.context)
     # An observation can say why a component fails although no kind of fault fits it.
-    is_stated = state is not None and state.is_end and not state.facts[0].is_effect
+    is_stated = state is not None and state.is_end and not state.observations[0].is_effect
     verdict = _sureness(lead, sure, gaps) if lead and is_stated else verdict_of(lead, sure, gaps)
     ranking = replace(ranking, guessed=True) if misleading else ranking
     if verdict == "confirmed" and ranking.unaided * blind < CONFIRMED:
@@ -425,10 +425,10 @@ def _step(lead: Hypothesis | None, state: State | None) -> str:
     """Return what to do about an observation, or an empty string if its kind of fault says that."""
     if lead is None or state is None:
         return ""
-    if lead.fault == "unknown" and state.facts[0].is_effect and state.unobserved:
+    if lead.fault == "unknown" and state.observations[0].is_effect and state.unobserved:
         names = listed(state.unobserved[:3])
         return f"Check {names}, which {lead.service} depends on. No metrics or logs are connected there."
-    return form_of(state.facts[0].form).step.replace("SERVICE", lead.service)
+    return observation_kind(state.observations[0].kind).step.replace("SERVICE", lead.service)
 
 
 def _next_question(ranking: Ranking, verdict: Verdict, gaps: tuple[Gap, ...], reading: IncidentReading) -> str:

@@ -7,8 +7,8 @@ the budget could not be checked afterwards.
 from datetime import datetime, timedelta
 
 from ..analysis.anomalies.deviations import clean
-from ..analysis.anomalies.metric_kinds import meaning_of
 from ..analysis.forecast.burn_rate import Objective, burn_rate
+from ..analysis.meaning.metric_kinds import meaning_of
 from ..domain.telemetry import MetricSeries, from_epoch
 
 ASSUMED = Objective()

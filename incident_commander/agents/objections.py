@@ -6,7 +6,7 @@ The facts are plain observations. The agents see neither the walk from the alert
 from collections.abc import Callable, Iterable
 
 from ..actions.catalogue import load_catalogue
-from ..analysis.facts import Fact, form_of
+from ..analysis.observations import Observation, observation_kind
 from ..analysis.root_cause.reading import IncidentReading, reading_of
 from ..domain.base import Digest, ServiceName, Value
 from ..domain.plan import ActionName, Plan
@@ -26,13 +26,13 @@ class Objection(Value):
     reason: str
 
 
-Question = Callable[[Fact, IncidentReading], Iterable[Objection]]
+Question = Callable[[Observation, IncidentReading], Iterable[Objection]]
 
 
 def objections(observations: Observations, question: Question) -> tuple[Objection, ...]:
     """Put a question to each fact."""
     reading = reading_of(observations)
-    return tuple(each for fact in reading.facts for each in question(fact, reading))
+    return tuple(each for fact in reading.observations for each in question(fact, reading))
 
 
 def overrule(
@@ -45,9 +45,9 @@ def overrule(
             scores[plan.digest], why[plan.digest] = _OVERRULED * scores[plan.digest], reason
 
 
-def starts_elsewhere(fact: Fact, reading: IncidentReading) -> Iterable[Objection]:
+def starts_elsewhere(fact: Observation, reading: IncidentReading) -> Iterable[Objection]:
     """Object to acting on the callers of a component that clearly fails by itself. Detection asks this."""
-    failing = {each.about for each in reading.facts if _is_clear(each)}
+    failing = {each.about for each in reading.observations if _is_clear(each)}
     callers = set(reading.graph.dependents(fact.about)) - failing if _is_clear(fact) else ()
     actions: tuple[ActionName, ...] = ("restart", "failover", *_MORE_LOAD)
     return [
@@ -56,34 +56,34 @@ def starts_elsewhere(fact: Fact, reading: IncidentReading) -> Iterable[Objection
     ]
 
 
-def adds_load(fact: Fact, reading: IncidentReading) -> Iterable[Objection]:
+def adds_load(fact: Observation, reading: IncidentReading) -> Iterable[Objection]:
     """Object to sending more work to a dependency that is blocked. Prediction asks this."""
-    is_blocked = fact.form in ("locked", "hung", "stalled", "scans") and fact.strength >= _CLEAR * 0.8
+    is_blocked = fact.kind in ("locked", "hung", "stalled", "scans") and fact.strength >= _CLEAR * 0.8
     reason = _said("More requests would only wait too", fact)
     names = (fact.about, *reading.graph.dependents(fact.about)) if is_blocked else ()
     return [Objection(target=name, actions=_MORE_LOAD, reason=reason) for name in names]
 
 
-def cannot_cure(fact: Fact, reading: IncidentReading) -> Iterable[Objection]:
+def cannot_cure(fact: Observation, reading: IncidentReading) -> Iterable[Objection]:
     """Object to the actions that cannot remove a component's clearest fault. Resolution asks this."""
-    if not _is_clear(fact) or fact is not next(each for each in reading.facts if each.about == fact.about):
+    if not _is_clear(fact) or fact is not next(each for each in reading.observations if each.about == fact.about):
         return []
-    kinds, specs = set(form_of(fact.form).kinds), load_catalogue().proposed
+    kinds, specs = set(observation_kind(fact.kind).faults), load_catalogue().proposed
     # A rollback or new credentials remove what led to a fault, whatever its kind is.
     others = (name for name in specs if name not in ("rollback", "revoke_credentials", "block_sources", "raise_memory"))
     useless = tuple(name for name in others if kinds.isdisjoint(specs[name].addresses))
     return [Objection(target=fact.about, actions=useless, reason=_said("This would not remove the fault", fact))]
 
 
-def nobody_notices(fact: Fact, _: IncidentReading) -> Iterable[Objection]:
+def nobody_notices(fact: Observation, _: IncidentReading) -> Iterable[Objection]:
     """Object to disturbing a component that only its monitoring has lost. Communication asks this."""
     reason = _said("Users are not affected", fact)
-    return [Objection(target=fact.about, actions=("restart", "failover"), reason=reason)] * (fact.form == "unmonitored")
+    return [Objection(target=fact.about, actions=("restart", "failover"), reason=reason)] * (fact.kind == "unmonitored")
 
 
-def _is_clear(fact: Fact) -> bool:
+def _is_clear(fact: Observation) -> bool:
     return fact.strength >= _CLEAR and fact.is_placed and not fact.is_effect
 
 
-def _said(objection: str, fact: Fact) -> str:
+def _said(objection: str, fact: Observation) -> str:
     return f"{objection}: {fact.claim}."

@@ -9,11 +9,11 @@ from pydantic import Field
 
 from ..actions.catalogue import ActionSpec, load_catalogue
 from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
-from ..analysis.anomalies.metric_kinds import NO_TROUBLE, Resource, meaning_of
 from ..analysis.call_graph import call_graph
 from ..analysis.forecast.limits import Forecast, time_to_limit
-from ..analysis.root_cause.load_surges import are_repeated
-from ..analysis.root_cause.releases import blamed_release
+from ..analysis.meaning.metric_kinds import NO_TROUBLE, Resource, meaning_of
+from ..analysis.root_cause.lead_rules.load_surges import are_repeated
+from ..analysis.root_cause.lead_rules.releases import blamed_release
 from ..analysis.root_cause.resources import (
     GROWN,
     fault_shown,

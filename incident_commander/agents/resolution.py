@@ -7,9 +7,9 @@ from ..actions.catalogue import ActionSpec, Catalogue, OutOfBounds, load_catalog
 from ..actions.settings import setting_named
 from ..analysis.anomalies.deviations import deviations_seen
 from ..analysis.call_graph import call_graph
+from ..analysis.root_cause.lead_rules.releases import blamed_release
+from ..analysis.root_cause.lead_rules.volumes import Filler
 from ..analysis.root_cause.reading import IncidentReading, reading_of
-from ..analysis.root_cause.releases import blamed_release
-from ..analysis.root_cause.volumes import Filler
 from ..analysis.words import sentence
 from ..domain.ballot import Judgement
 from ..domain.base import Digest, ServiceName, Value

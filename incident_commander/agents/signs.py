@@ -4,15 +4,16 @@ from dataclasses import dataclass
 
 from ..actions.catalogue import Precondition
 from ..analysis.anomalies.deviations import Deviation, deviations_seen
-from ..analysis.anomalies.metric_kinds import NO_TROUBLE, meaning_of
 from ..analysis.call_graph import CallGraph, call_graph, mentioned
 from ..analysis.changes.review import Review, review_by_words
 from ..analysis.clues import Clue, Lead, Passing
 from ..analysis.logs.patterns import Pattern, rising_patterns
+from ..analysis.meaning.metric_kinds import NO_TROUBLE, meaning_of
+from ..analysis.root_cause.lead_rules.load_surges import are_repeated
+from ..analysis.root_cause.lead_rules.releases import blamed_release
+from ..analysis.root_cause.lead_rules.volumes import Filler, what_fills
 from ..analysis.root_cause.leads import Leads, leads_in
-from ..analysis.root_cause.load_surges import are_repeated
 from ..analysis.root_cause.reading import reading_of
-from ..analysis.root_cause.releases import blamed_release
 from ..analysis.root_cause.resources import (
     FAULT_OF_RESOURCE,
     is_symptom,
@@ -21,7 +22,6 @@ from ..analysis.root_cause.resources import (
     own_strength,
     traffic_factor,
 )
-from ..analysis.root_cause.volumes import Filler, what_fills
 from ..analysis.words import sentence
 from ..domain.base import ServiceName
 from ..domain.findings import FaultKind

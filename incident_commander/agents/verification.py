@@ -13,8 +13,8 @@ import numpy as np
 from ..actions.catalogue import ActionSpec
 from ..actions.catalogue import MetricKind as CatalogueKind
 from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
-from ..analysis.anomalies.metric_kinds import MetricKind, meaning_of
-from ..analysis.root_cause.stopped_services import stop_of
+from ..analysis.meaning.metric_kinds import MetricKind, meaning_of
+from ..analysis.root_cause.lead_rules.stopped_services import stop_of
 from ..analysis.words import amount
 from ..domain.base import ServiceName
 from ..domain.cluster import ClusterState

@@ -9,8 +9,8 @@ import numpy as np
 from ..domain.base import ServiceName
 from ..domain.telemetry import AlertSignal, Change, FloatArray, MetricSeries, Observations
 from .anomalies.deviations import clean
-from .anomalies.metric_kinds import meaning_of
 from .call_graph import reached_from
+from .meaning.metric_kinds import meaning_of
 
 _MINUTE_SECONDS = 60.0
 _SLACK_SECONDS = 90.0

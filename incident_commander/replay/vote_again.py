@@ -13,7 +13,7 @@ from functools import lru_cache
 from typing import Self
 
 from ..analysis.anomalies.deviations import deviations_seen
-from ..analysis.anomalies.metric_kinds import NO_TROUBLE
+from ..analysis.meaning.metric_kinds import NO_TROUBLE
 from ..analysis.root_cause.resources import is_symptom
 from ..consensus.faults import FAULT_KINDS, FOOLED_MODEL
 from ..consensus.rule import rule

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import TypeVar
 
-from ..analysis.anomalies.metric_kinds import meaning_of
+from ..analysis.meaning.metric_kinds import meaning_of
 from ..domain.findings import Evidence
 from ..domain.telemetry import MetricSeries, MetricTrace
 from ..domain.texts.wording import mentions_metric

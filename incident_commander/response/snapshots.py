@@ -7,8 +7,8 @@ import numpy as np
 
 from ..agents.case import Case
 from ..analysis.anomalies.deviations import clean
-from ..analysis.anomalies.metric_kinds import NO_TROUBLE, meaning_of
 from ..analysis.call_graph import call_graph
+from ..analysis.meaning.metric_kinds import NO_TROUBLE, meaning_of
 from ..domain.alert import Alert
 from ..domain.base import IncidentId
 from ..domain.findings import Anomaly, Diagnosis

@@ -3,8 +3,8 @@
 import re
 from collections.abc import Sequence
 
-from ..analysis.anomalies.metric_kinds import words_in
 from ..analysis.meaning import measure_of
+from ..analysis.meaning.metric_kinds import words_in
 from ..domain.alert import Alert
 from ..domain.incident import Incident
 from ..domain.risk import Risk, RiskKind

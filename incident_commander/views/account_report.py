@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ..analysis.account.defects import causes_in
 from ..analysis.account.view import Account
-from ..analysis.cluster.finding import LATENT
+from ..analysis.defects.finding import LATENT
 from ..domain.base import UtcDatetime, Value, utc_now
 from ..domain.findings import Defect
 from ..domain.ports import SourceUnavailable, read_or

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.facts.errors import fault_in
+from incident_commander.analysis.meaning.errors import fault_in
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import FaultKind
 from incident_commander.domain.telemetry import Observations, Service, Topology, Window

@@ -4,7 +4,7 @@ from incident_commander.analysis.changes.diffs import read_diff
 from incident_commander.analysis.changes.effect_kinds import Effect
 from incident_commander.analysis.changes.mechanisms import mechanisms_of
 from incident_commander.analysis.changes.settings import settings_in
-from incident_commander.analysis.symptoms import kind_of_metric, kinds_said
+from incident_commander.analysis.meaning.symptoms import kind_of_metric, kinds_said
 
 
 @pytest.mark.parametrize(

@@ -12,10 +12,10 @@ from functools import cache
 from unittest.mock import patch
 
 from incident_commander.agents import diagnosis
-from incident_commander.analysis import symptoms
-from incident_commander.analysis.facts.courses import Course
 from incident_commander.analysis.logs.templates import mining, varying
 from incident_commander.analysis.logs.templates.scanning import Scanner
+from incident_commander.analysis.meaning import symptoms
+from incident_commander.analysis.observations.courses import Course
 from incident_commander.analysis.root_cause.gathering import Gathered
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.findings import Impact

@@ -12,7 +12,7 @@ from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import AlertSignal, Gap, MetricSeries
 from incident_commander.response.quiet_days import with_quiet_days
 
-from ..analysis.facts.test_walk import ALERTED, FAILING, TIMES, moved
+from ..analysis.observations.test_walk import ALERTED, FAILING, TIMES, moved
 
 ERRORS = AlertSignal("HighErrorRate", "proxy", ALERTED, series=FAILING.metrics[0], threshold=0.1, direction="above")
 TODAY = replace(

@@ -6,7 +6,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import Defect
 from ..clues import Clue
 from ..cluster.defects import MOST_AFFECTED, Cause
-from ..cluster.finding import CERTAIN, LATENT, PROBABLE, Finding
+from ..defects.finding import CERTAIN, LATENT, PROBABLE, Finding
 from .checks import CHECKS
 from .checks.changes import changed_setting
 from .view import DETAIL, Account

@@ -9,7 +9,7 @@ from ...domain.findings import Cure
 from ...domain.telemetry import from_epoch
 from ...domain.texts.wording import full_stop
 from ..clues import Clue
-from ..cluster.finding import CERTAIN, POSSIBLE, PROBABLE, PROVEN, Finding, side_note_on_response
+from ..defects.finding import CERTAIN, POSSIBLE, PROBABLE, PROVEN, Finding, side_note_on_response
 from .blame import Blamed
 from .placeholders import Placeholders
 from .signatures import Signature

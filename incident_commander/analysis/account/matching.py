@@ -9,7 +9,7 @@ from ...domain.account import Resource
 from ...domain.base import ServiceName
 from ...domain.findings import Cure
 from ..clues import Clue
-from ..cluster.finding import LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
+from ..defects.finding import LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
 from ..words import amount, quoted
 from .blame import RECENT_SECONDS, Blamed, blamed_for_state
 from .explaining import as_response, finding_of

@@ -12,8 +12,8 @@ from ...domain.base import ServiceName
 from ...domain.telemetry import Change, LogRecord
 from ..call_graph import reached_from
 from ..clues import Clue
-from ..facts.errors import excerpt_of
 from ..first_symptoms import FirstSymptoms
+from ..meaning.errors import excerpt_of
 from ..words import amount, quoted
 
 LEAD_SECONDS = 1200.0

@@ -15,7 +15,7 @@ import numpy as np
 
 from ...domain.findings import Anomaly
 from ...domain.telemetry import FloatArray, MetricSeries, Observations, from_epoch
-from .metric_kinds import Meaning, MetricKind, meaning_of, milliseconds, words_in
+from ..meaning.metric_kinds import Meaning, MetricKind, meaning_of, milliseconds, words_in
 from .screening import HUGE, SMOOTHING, THRESHOLD, Courses, courses, median, smoothing
 
 SEEN = 0.15

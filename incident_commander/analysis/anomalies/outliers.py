@@ -13,9 +13,9 @@ from ...domain.base import ServiceName
 from ...domain.telemetry import MetricSeries
 from ...domain.texts.wording import metric_of
 from ..clues import Clue
+from ..meaning.metric_kinds import meaning_of
 from ..words import amount
 from .deviations import clean
-from .metric_kinds import meaning_of
 
 _LATEST_SECONDS = 120.0
 _FEWEST, _MOST = 4, 900

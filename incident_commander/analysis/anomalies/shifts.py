@@ -15,9 +15,9 @@ from ...domain.findings import ChangedMetric
 from ...domain.telemetry import FloatArray, MetricSeries
 from ...domain.texts.secret_patterns import redacted
 from ...domain.texts.wording import metric_of
+from ..meaning.metric_kinds import Meaning, meaning_of
 from ..words import amount
 from .deviations import Deviation, Excursion, clean, materiality
-from .metric_kinds import Meaning, meaning_of
 
 SLACK_SECONDS = 60.0
 """The uncertainty of the onset time. Samples this close to the onset are used only if there are no others."""

@@ -8,7 +8,7 @@ from pydantic import Field, model_validator
 
 from ...domain.base import Value
 from ...domain.files.toml import load_toml
-from ..symptoms import SymptomKind, kinds
+from ..meaning.symptoms import SymptomKind, kinds
 from .effect_kinds import Effect, EffectKind
 from .settings import Setting
 

@@ -12,7 +12,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.telemetry import Change, Observations
 from ..call_graph import mentioned
-from ..symptoms import Symptom
+from ..meaning.symptoms import Symptom
 from ..vocabulary import word_set
 from .effects import is_rollout
 from .failed_rollouts import failed_at_start

@@ -11,7 +11,7 @@ from ...domain.telemetry import Change, Observations, from_epoch
 from ...domain.texts.wording import as_sentence, full_stop
 from ..call_graph import CallGraph
 from ..first_symptoms import FirstSymptoms
-from ..symptoms import Symptom, SymptomKind, telling
+from ..meaning.symptoms import Symptom, SymptomKind, telling
 from .effect_kinds import Effect, EffectKind
 from .effects import effects_of
 from .failed_rollouts import failed_at_start

@@ -10,12 +10,12 @@ from ...domain.findings import Defect
 from ...domain.telemetry import LogRecord
 from ...domain.texts.wording import listed
 from ..call_graph import reached_from
+from ..defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
 from .apps import App
 from .checks import CHECKS
 from .checks.control_plane import is_component
 from .checks.operators import with_reports
 from .contrast import difference
-from .finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
 from .kubectl import on
 from .operators import Key, Operators
 from .rollouts import BadRollout, introduced_by

@@ -5,10 +5,10 @@ from dataclasses import replace
 
 from ...domain.cluster import Container, Service, ServiceAccount
 from ...domain.findings import FaultKind
-from ..facts.errors import fault_in, reason_in
-from ..facts.forms import CONNECTING, OF_CLOUD_ROLE
+from ..defects.finding import Finding
+from ..meaning.errors import fault_in, parse_error
+from ..meaning.observation_kinds import CONNECTING, OF_CLOUD_ROLE
 from .addresses import addresses_in
-from .finding import Finding
 from .kubectl import kubectl, on
 from .output import is_error, quote_fully
 from .troubles import SETTLED, Trouble
@@ -37,8 +37,8 @@ def with_cause(
     """
     if _is_denial(line):
         return _denied(found, trouble, container, line, cluster)
-    reason = reason_in(line)
-    if reason and reason.form in (*CONNECTING, "name_not_found"):
+    reason = parse_error(line)
+    if reason and reason.kind in (*CONNECTING, "name_not_found"):
         found = _unreachable(found, trouble, container, line, cluster)
         return (
             found
@@ -50,7 +50,7 @@ def with_cause(
 
 def _is_denial(text: str) -> bool:
     """Return whether an error is about the identity of a pod, in AWS or in the cluster."""
-    form = reason.form if (reason := reason_in(text)) else ""
+    form = reason.kind if (reason := parse_error(text)) else ""
     return bool(form in OF_CLOUD_ROLE or (form == "forbidden" and _ACTION.search(text)) or _BY_RBAC.search(text))
 
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from ...domain.cluster import Container, Custom, DaemonSet, LimitRange, Object, Pod, PodSpec, Template, quantity
 from ...domain.cluster.revisions import history
 from ...domain.cluster.workloads import Workload
+from ..defects.finding import Finding
 from .apps import App
-from .finding import Finding
 from .troubles import Trouble
 from .view import Cluster
 

@@ -5,7 +5,7 @@ from datetime import timedelta
 from itertools import islice
 
 from ...domain.telemetry import LAST_WORDS, LogRecord
-from ..facts.errors import fault_in
+from ..meaning.errors import fault_in
 from ..words import quoted
 from .troubles import SETTLED, Trouble
 from .view import Cluster

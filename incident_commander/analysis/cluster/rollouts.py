@@ -5,9 +5,9 @@ from datetime import datetime, timedelta
 
 from ...domain.cluster import Container, Template, Workload, quantity
 from ...domain.cluster.revisions import Revision, history, same_release
+from ..defects.finding import Finding, anything
 from ..first_symptoms import is_clearly_after
 from .apps import App
-from .finding import Finding, anything
 from .view import Cluster
 
 _SOON = timedelta(minutes=10)

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from ...domain.cluster import KINDS, Object, Pod, Reference, Service
 from ...domain.cluster.workloads import Managed
-from .finding import Finding, side_note_on_response
+from ..defects.finding import Finding, side_note_on_response
 from .kubectl import kubectl, on
 from .mutations import mutation_behind
 from .view import Cluster

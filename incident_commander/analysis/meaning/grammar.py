@@ -12,7 +12,7 @@ from pydantic import model_validator
 from ...domain.base import Value
 from ...domain.files.toml import load_toml
 from ...domain.risk import RiskKind
-from ..anomalies.metric_kinds import words_in
+from .metric_kinds import words_in
 
 MeasureKind = Literal[
     "requests", "errors", "duration", "waiting", "usage", "limit", "backlog", "progress", "state", "restarts", "none"

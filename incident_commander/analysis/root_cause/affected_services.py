@@ -5,9 +5,9 @@ import re
 from ...domain.base import ServiceName
 from ...domain.telemetry import Observations
 from ..anomalies.deviations import deviations_seen
-from ..anomalies.metric_kinds import NO_TROUBLE, words_in
 from ..call_graph import CallGraph, mentioned
 from ..logs.patterns import Pattern
+from ..meaning.metric_kinds import NO_TROUBLE, words_in
 
 _PLATFORM = re.compile(
     r"^(kubelet|kube-[\w-]+|node-controller|cluster-autoscaler|coredns|etcd|karpenter|scheduler|systemd|kernel|"

@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ..anomalies.deviations import Deviation
-from ..anomalies.metric_kinds import meaning_of
 from ..call_graph import CallGraph
+from ..meaning.metric_kinds import meaning_of
 from .leads import Leads
 from .reading import IncidentReading
 from .resources import GROWN, SIMULTANEOUS_SECONDS, WAITING, fault_shown, is_symptom, own_strength, traffic_factor
@@ -48,10 +48,10 @@ class Candidate:
 
     service: ServiceName
     fault: FaultKind
-    own: Deviation | None
+    deviation: Deviation | None
     strength: float
     onset: float
-    led: float = 0.0
+    lead_strength: float = 0.0
     is_older: bool = False
 
 
@@ -62,14 +62,18 @@ def seen_candidates(reading: IncidentReading, leads: Leads) -> tuple[Candidate, 
     """
     found: dict[tuple[ServiceName, FaultKind], Candidate] = {}
     outside = set() if reading.components.is_discovered else _outside(reading) - {lead.service for lead in leads.leads}
-    for d in reading.bad:
+    for d in reading.abnormal:
         service = d.series.service
-        fault = fault_shown(d, reading.observations.topology.kind_of(service), reading.found)
+        fault = fault_shown(d, reading.telemetry.topology.kind_of(service), reading.deviations)
         if fault == "memory_leak" and any(
-            (each.about, each.form) == (service, "memory_limit") for each in reading.facts
+            (each.about, each.kind) == (service, "memory_limit") for each in reading.observations
         ):
             fault = "out_of_memory"  # a store that is full of data has no leak, and a restart would lose that data
-        strength = own_strength(d) if fault != "connection_pool_exhaustion" or reading.allows(service, fault) else 0.0
+        strength = (
+            own_strength(d)
+            if fault != "connection_pool_exhaustion" or reading.has_evidence_for(service, fault)
+            else 0.0
+        )
         if d.meaning.resource == "queue" and reading.consumers(service):
             continue
         if strength < _LEAST:
@@ -91,8 +95,10 @@ def seen_candidates(reading: IncidentReading, leads: Leads) -> tuple[Candidate, 
             or symptoms
             or Candidate(lead.service, lead.fault, None, 0.0, lead.onset)
         )
-        led = max(lead.strength, known.led if known.fault == lead.fault else 0.0)
-        found[lead.service, lead.fault] = replace(known, fault=lead.fault, onset=min(lead.onset, known.onset), led=led)
+        led = max(lead.strength, known.lead_strength if known.fault == lead.fault else 0.0)
+        found[lead.service, lead.fault] = replace(
+            known, fault=lead.fault, onset=min(lead.onset, known.onset), lead_strength=led
+        )
     return tuple(found[key] for key in sorted(found))
 
 
@@ -102,7 +108,7 @@ def _outside(reading: IncidentReading) -> set[ServiceName]:
     Such a service is called by others, but has no outgoing calls, logs, deployments or resource metrics. The result is
     empty if the internal services also lack this telemetry, because its absence then proves nothing.
     """
-    seen, graph = reading.observations, reading.graph
+    seen, graph = reading.telemetry, reading.graph
     inside = {s.service for s in seen.metrics if meaning_of(s.metric, s.unit).kind == "saturation"}
     inside |= {c.service for c in seen.changes if c.service and c.kind == "deploy"}
     logging = _logging(reading)
@@ -113,7 +119,7 @@ def _outside(reading: IncidentReading) -> set[ServiceName]:
 
 def _logging(reading: IncidentReading) -> set[ServiceName]:
     """Return the services whose logs are collected. A service with only one new informational line is excluded."""
-    logs = reading.observations.logs
+    logs = reading.telemetry.logs
     counts = Counter(record.service for record in logs)
     return {
         record.service
@@ -140,12 +146,12 @@ def explained_by(
         return best
     below = frozenset(reading.graph.dependencies(candidate.service))
     # Waiting (latency, pools, queues, retries) travels up the calls; CPU and storage use is a service's own.
-    waits = candidate.own is None or candidate.strength == 0 or candidate.own.meaning.resource in WAITING
-    waits = waits or (candidate.fault == "overload" and is_retried(candidate.service, reading.found))
+    waits = candidate.deviation is None or candidate.strength == 0 or candidate.deviation.meaning.resource in WAITING
+    waits = waits or (candidate.fault == "overload" and is_retried(candidate.service, reading.deviations))
     for other in (other for other in candidates if other.service in below and not other.is_older):
         if (
             candidate.fault in LOADS
-            and not other.led
+            and not other.lead_strength
             and other.fault in LOADS
             and sources.get(other.service) == candidate.service
         ):
@@ -153,12 +159,12 @@ def explained_by(
         if other.onset > candidate.onset and candidate.service in reading.graph.dependencies(other.service):
             continue
         share = math.exp(-max(0.0, other.onset - candidate.onset - _ONE_SCRAPE_SECONDS) / SIMULTANEOUS_SECONDS)
-        if shown := max(other.strength, other.led):
+        if shown := max(other.strength, other.lead_strength):
             share *= shown * (1.0 if waits else _PARTLY)
-        elif candidate.service in reading.consumers(other.service) and other.own is None:
+        elif candidate.service in reading.consumers(other.service) and other.deviation is None:
             continue
         else:
-            share *= _PARTLY * (other.own.score if other.own else 1.0) * (candidate.strength == 0)
+            share *= _PARTLY * (other.deviation.score if other.deviation else 1.0) * (candidate.strength == 0)
         if share > best[0]:
             best = (share, other.service)
     return best

@@ -15,7 +15,7 @@ from ...domain.telemetry import Observations
 from ..changes.review import Review, review_changes
 from ..changes.suspicion import Trouble, text_said
 from ..clues import Clue, Lead
-from ..symptoms import Symptom
+from ..meaning.symptoms import Symptom
 from ..weights import Weights, prior_weights
 from .candidates import Candidate
 from .links import Link, link_of
@@ -194,25 +194,25 @@ def _is_grounded(candidate: Candidate, context: CauseContext) -> bool:
 
     An alert is only a lead. Latency, errors and full pools may come from a dependency that is unknown or unmeasured.
     """
-    reading, service, own = context.reading, candidate.service, candidate.own
+    reading, service, own = context.reading, candidate.service, candidate.deviation
     if (reading.alerts and all(each.is_steady for each in reading.alerts)) or context.recurs(candidate):
         return False
-    if context.is_end(service) and (candidate.led or not candidate.strength or own is None or own.capacity):
+    if context.is_end(service) and (candidate.lead_strength or not candidate.strength or own is None or own.capacity):
         return True
     leads = [lead for lead in context.leads.to(service, candidate.fault) if lead.rule != "stated_fault"]
-    if candidate.fault != "unknown" and candidate.led and not leads and not candidate.strength:
+    if candidate.fault != "unknown" and candidate.lead_strength and not leads and not candidate.strength:
         return False  # a fact states this fault, but is too weak or may be an effect
     if context.requests.suspects():
         return True
     signals = {clue.signal for lead in leads for clue in lead.clues}
-    is_discovered = reading.observations.topology.is_partial
+    is_discovered = reading.telemetry.topology.is_partial
     if signals - {"alerts"} and not (is_discovered and candidate.fault in _WAITING):
         return True
     is_used = own is not None and candidate.strength > 0 and own.meaning.resource not in WAITING
     if is_discovered:
         return is_used and (bool(signals) or (own is not None and own.capacity is not None))
     is_all_measured = reading.graph.callees.get(service, frozenset()) <= {*context.origin, *reading.measured}
-    is_shown = own is not None or candidate.led > 0 or service in (*context.origin, *reading.symptomatic)
+    is_shown = own is not None or candidate.lead_strength > 0 or service in (*context.origin, *reading.symptomatic)
     return is_used or (is_all_measured and is_shown)
 
 
@@ -221,7 +221,7 @@ def _reviews(context: CauseContext) -> tuple[Review, ...]:
 
     The top suspects are chosen without using changes as evidence.
     """
-    reading, seen, priors = context.reading, context.reading.observations, prior_weights()
+    reading, seen, priors = context.reading, context.reading.telemetry, prior_weights()
     likeliest = sorted(_suspects(context), key=lambda each: (-each.row.score(priors), each.onset, each.service))
     said, usual = text_said(seen, reading.onset - SIMULTANEOUS_SECONDS)
     otherwise = max((lead.strength for lead in context.leads.leads if _is_outside(lead)), default=0.0)
@@ -263,14 +263,16 @@ def _harm(context: CauseContext, impact: Impact | None) -> float:
     reading = context.reading
     if (
         context.origin
-        or any(c.service in reading.alerting for c in context.seen)
+        or any(c.service in reading.alerting for c in context.observed)
         or any(state.is_end and state.is_linked for state in context.walk.states.values())
         or any(a.onset and a.is_beyond for a in reading.alerts)
     ):
         return 1.0
-    harm = harm_now(reading.found, impact)
+    harm = harm_now(reading.deviations, impact)
     refuted = all(each.is_steady or each.is_beyond is False for each in reading.alerts)
     if refuted or (impact is not None and reading.alerting.keys() <= reading.series.keys()):
         return harm
-    borne_out = any(context.clear.intersection(reading.graph.dependencies(service)) for service in reading.alerting)
+    borne_out = any(
+        context.clearly_faulty.intersection(reading.graph.dependencies(service)) for service in reading.alerting
+    )
     return max(harm, context.requests.harm, _BORNE_OUT if borne_out else _CLAIMED)

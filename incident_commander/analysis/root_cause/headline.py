@@ -5,7 +5,7 @@ from dataclasses import replace
 from ...domain.findings import Hypothesis
 from ...domain.texts.fault_texts import cause_words
 from ...domain.texts.wording import listed
-from ..facts import Fact, form_of
+from ..observations import Observation, observation_kind
 from ..words import quoted
 from .reading import IncidentReading
 from .walk import CLEAR, State
@@ -28,7 +28,10 @@ def headline(lead: Hypothesis, context: CauseContext) -> str:
     if state := state_behind(lead, context):
         affected = sorted(context.reading.alerted - {lead.service}) if state.is_linked else []
         felt = f"; this affects {listed(affected[:2])}" if affected else ""
-        return _stated(state, is_open=state.facts[0].is_effect and not state.is_end and lead.fault == "unknown") + felt
+        return (
+            _stated(state, is_open=state.observations[0].is_effect and not state.is_end and lead.fault == "unknown")
+            + felt
+        )
     seen = [
         each for each in lead.evidence if each.signal in ("metrics", "logs", "traces", "changes", "cluster", "account")
     ]
@@ -41,7 +44,7 @@ def headline(lead: Hypothesis, context: CauseContext) -> str:
 def second_fault(lead: Hypothesis | None, context: CauseContext) -> str:
     """Return a sentence about another component that clearly fails by itself, or an empty string."""
     others = (state for name, state in context.walk.states.items() if lead and name != lead.service)
-    clear = [each.facts[0] for each in others if each.strength >= CLEAR and not each.facts[0].is_effect]
+    clear = [each.observations[0] for each in others if each.strength >= CLEAR and not each.observations[0].is_effect]
     second = max(clear, key=lambda fact: fact.strength, default=None)
     return f"There may be a second fault: {second.claim}." if second else ""
 
@@ -49,9 +52,13 @@ def second_fault(lead: Hypothesis | None, context: CauseContext) -> str:
 def state_behind(lead: Hypothesis, context: CauseContext) -> State | None:
     """Return the state of the suspected component, if its clearest fact is what the hypothesis states."""
     state = context.walk.states.get(lead.service)
-    if state is None or state.facts[0].strength < _WORTH_SAYING or lead.defect is not None:
+    if state is None or state.observations[0].strength < _WORTH_SAYING or lead.defect is not None:
         return None
-    return state if lead.fault in ("unknown", *form_of(state.facts[0].form).kinds) or _is_surge(lead, state) else None
+    return (
+        state
+        if lead.fault in ("unknown", *observation_kind(state.observations[0].kind).faults) or _is_surge(lead, state)
+        else None
+    )
 
 
 def false_alarm(context: CauseContext) -> tuple[str, str]:
@@ -63,41 +70,41 @@ def false_alarm(context: CauseContext) -> tuple[str, str]:
         rule = f"the threshold of the alert rule {quoted(alerts[0].alert.name, 80)} may be wrong"
         return f"{rule}, because the value that it watches has not changed", _CHECK_THRESHOLD
     reading = context.reading
-    lost = [fact for fact in reading.facts if fact.form == "unmonitored" or _is_not_missed(fact, reading)]
-    is_felt = any(each.form != "error" and each.strength >= 0.4 and each not in lost for each in reading.facts)
+    lost = [fact for fact in reading.observations if fact.kind == "unmonitored" or _is_not_missed(fact, reading)]
+    is_felt = any(each.kind != "error" and each.strength >= 0.4 and each not in lost for each in reading.observations)
     if not lost or is_felt or reading.alerted - {fact.about for fact in lost}:
         return "", ""
-    shown = next((fact for fact in reading.facts if fact.form == "monitoring_denied"), None)
-    shown = shown or replace(lost[0], form="unmonitored")
+    shown = next((fact for fact in reading.observations if fact.kind == "monitoring_denied"), None)
+    shown = shown or replace(lost[0], kind="unmonitored")
     return f"users do not seem to be affected, but {shown.claim}: {shown.what}", _CHECK_EXPORTER
 
 
-def _is_not_missed(fact: Fact, reading: IncidentReading) -> bool:
+def _is_not_missed(fact: Observation, reading: IncidentReading) -> bool:
     """Return whether only its monitoring says that a component is down, while its callers go on working."""
-    is_old = fact.form == "down" and reading.period.now - fact.since > _FELT_SECONDS
-    return is_old and not reading.defects and not reading.allows(fact.about, "service_down")
+    is_old = fact.kind == "down" and reading.period.now - fact.since > _FELT_SECONDS
+    return is_old and not reading.defects and not reading.has_evidence_for(fact.about, "service_down")
 
 
 def _stated(state: State, *, is_open: bool) -> str:
-    first, *others = state.facts
-    origins = [form for form in _ORIGINS if form != "demand" or first.form in _OF_CAPACITY]
+    first, *others = state.observations
+    origins = [form for form in _ORIGINS if form != "demand" or first.kind in _OF_CAPACITY]
     telling = [
-        each for each in others if each.strength >= (_WORTH_SAYING if each.form in (*origins, first.form) else 0.4)
+        each for each in others if each.strength >= (_WORTH_SAYING if each.kind in (*origins, first.kind) else 0.4)
     ]
-    telling = [each for each in telling if (each.signal, each.form) != (first.signal, first.form)]
-    telling = [each for each in telling if each.form != "demand" or each.since <= first.since + _LAG_SECONDS]
+    telling = [each for each in telling if (each.signal, each.kind) != (first.signal, first.kind)]
+    telling = [each for each in telling if each.kind != "demand" or each.since <= first.since + _LAG_SECONDS]
     # A second sign confirms a fault, and what led to it says more than its effects do.
-    telling.sort(key=lambda each: (each.form != "demand", each.form != first.form, each.form not in origins))
-    if first.form in ("down", "refused", "crashed"):
+    telling.sort(key=lambda each: (each.kind != "demand", each.kind != first.kind, each.kind not in origins))
+    if first.kind in ("down", "refused", "crashed"):
         reasons = [each for each in telling if each.source == first.about and each.signal == "logs"]
-        telling = [each for each in reasons if not each.is_effect and each.form not in (*origins, "idle")] or telling
-    said = first.claim + "".join(_ORIGINS.get(each.form, "") for each in telling[:1])
+        telling = [each for each in reasons if not each.is_effect and each.kind not in (*origins, "idle")] or telling
+    said = first.claim + "".join(_ORIGINS.get(each.kind, "") for each in telling[:1])
     behind = f", so the problem is at or behind {first.about}" if is_open else ""
     return f"{said}{behind}: {', and '.join(dict.fromkeys(each.what for each in (first, *telling[:1])))}"
 
 
 def _is_surge(lead: Hypothesis, state: State) -> bool:
-    return lead.fault == "overload" and any(each.form == "demand" for each in state.facts)
+    return lead.fault == "overload" and any(each.kind == "demand" for each in state.observations)
 
 
 def _clause(sentence: str, service: str) -> str:

@@ -71,7 +71,7 @@ def read_leads(reading: IncidentReading, *, shared_only: bool = False) -> Leads:
     leads = (
         lead
         for lead in suggested
-        if lead.defect or lead.rule == "stopped_service" or reading.allows(lead.service, lead.fault)
+        if lead.defect or lead.rule == "stopped_service" or reading.has_evidence_for(lead.service, lead.fault)
     )
     passing = tuple(each for _, each in found if isinstance(each, Passing))
-    return Leads(with_failed_rollouts(leads, reading.observations.changes), passing)
+    return Leads(with_failed_rollouts(leads, reading.telemetry.changes), passing)

@@ -19,7 +19,7 @@ _MACHINE_LABELS = ("node", "host", "instance")
 
 def link_of(candidate: Candidate, context: CauseContext) -> Link:
     """Return how a candidate cause is linked to the alerts."""
-    reading, service, logs = context.reading, candidate.service, context.reading.observations.logs
+    reading, service, logs = context.reading, candidate.service, context.reading.telemetry.logs
     alerts = [each.alert for each in reading.alerts]
     machines = {value for alert in alerts for name, value in alert.labels if name in _MACHINE_LABELS}
     shown = context.defect_of(candidate)

@@ -54,7 +54,7 @@ def _leads(reading: IncidentReading, choice: PluginChoice) -> Iterator[Lead]:
         if not isinstance(rule := plugin.value, EvidenceRule):
             continue
         try:
-            findings = plugin.call(partial(findings_of, rule, reading.observations), FIND_SECONDS)
+            findings = plugin.call(partial(findings_of, rule, reading.telemetry), FIND_SECONDS)
         except PluginFailed:  # it is logged, and `doctor` and /health report it
             continue
         for each in (each for each in findings if each.service in reading.names):

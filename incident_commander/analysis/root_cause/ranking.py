@@ -110,7 +110,7 @@ def rank(
             change = each.defect.rollout or each.defect.change or None
         elif broke[change] != each.service:
             change = None
-        evidence = (*_evidence(each, used, context.reading.observations), *told[causes[i]])
+        evidence = (*_evidence(each, used, context.reading.telemetry), *told[causes[i]])
         hypotheses.append(
             Hypothesis(
                 rank=place, service=each.service, fault=each.fault, onset=from_epoch(each.onset),
@@ -125,7 +125,7 @@ def rank(
         nothing=max(0.0, 1.0 - float(belief[: len(suspects)].sum())),
         first_failing=leading,
         blast_radius=() if leading is None else _blast_radius(leading, gathered),
-        deviations=context.reading.found,
+        deviations=context.reading.deviations,
         harm=gathered.harm,
         reviews=tuple(review for review in context.reviews if review.service == leading),
         unaided=float(unaided[order[0]]) if order else 0.0,
@@ -155,7 +155,7 @@ def _blast_radius(origin: ServiceName, gathered: Gathered) -> tuple[ServiceName,
     reading = gathered.context.reading
     defect = next((each.defect for each in gathered.suspects if each.service == origin and each.defect), None)
     affected = {*reading.symptomatic, *((*defect.affected, *reading.alerted) if defect else ())}
-    if reading.observations.topology.calls:
+    if reading.telemetry.topology.calls:
         return tuple(service for service in reading.graph.dependents(origin) if service in affected)
     since = reading.onset - SIMULTANEOUS_SECONDS
-    return affected_services(origin, since, reading.observations, reading.patterns, reading.graph)
+    return affected_services(origin, since, reading.telemetry, reading.patterns, reading.graph)

@@ -5,8 +5,8 @@ from dataclasses import replace
 from ...domain.base import ServiceName
 from ...domain.telemetry import Observations
 from ..anomalies.deviations import deviations_seen
-from ..anomalies.metric_kinds import NO_TROUBLE
 from ..call_graph import call_graph
+from ..meaning.metric_kinds import NO_TROUBLE
 from .reading import IncidentReading
 
 MOST_SUSPECTS = 24
@@ -44,6 +44,8 @@ def leading_suspects(observations: Observations) -> tuple[ServiceName, ...]:
 def busier_services(observations: Observations) -> list[ServiceName]:
     """Return the services whose load or use of a resource has risen, which routine work could explain."""
     reading = IncidentReading(replace(observations, logs=(), traces=(), clusters=(), accounts=()))
-    loaded = (fact.source for fact in reading.facts if fact.form in ("demand", "scans", "slow_query", "locked", "busy"))
-    used = (d.series.service for d in reading.bad if d.meaning.kind == "saturation")
+    loaded = (
+        fact.source for fact in reading.observations if fact.kind in ("demand", "scans", "slow_query", "locked", "busy")
+    )
+    used = (d.series.service for d in reading.abnormal if d.meaning.kind == "saturation")
     return list(dict.fromkeys((*used, *loaded)))

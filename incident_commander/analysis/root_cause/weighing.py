@@ -5,18 +5,18 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from ...domain.base import ServiceName
-from ..anomalies.metric_kinds import meaning_of
 from ..anomalies.outliers import outliers
 from ..changes.releases.judging import JudgedRelease
 from ..changes.review import Review
 from ..clues import SLIGHT, Clue, Lead, Passing
+from ..meaning.metric_kinds import meaning_of
 from .affected_services import is_machine
 from .candidates import Candidate, explained_by, further_candidates, load_sources, seen_candidates
-from .excess_errors import Harm
 from .leads import Leads, read_leads
-from .observed_origin import observed_origin
+from .origin.excess_errors import Harm
+from .origin.observed_origin import observed_origin
 from .reading import ALERT_WAITS_SECONDS, IncidentReading
-from .request_changes import RequestChanges, request_changes
+from .traces.request_changes import RequestChanges, request_changes
 from .walk import Walk
 
 _CLEAR = 0.7
@@ -52,32 +52,36 @@ class CauseContext:
 
     def is_own_fault(self, service: ServiceName) -> bool:
         """Return whether the walk ends at a fault of a service that load cannot bring about."""
-        return self.is_end(service) and not self.walk.states[service].facts[0].is_effect
+        return self.is_end(service) and not self.walk.states[service].observations[0].is_effect
 
     @cached_property
-    def seen(self) -> tuple[Candidate, ...]:
+    def observed(self) -> tuple[Candidate, ...]:
         """The candidate causes that metrics or leads suggest."""
         return seen_candidates(self.reading, self.leads)
 
     @cached_property
-    def clear(self) -> frozenset[ServiceName]:
+    def clearly_faulty(self) -> frozenset[ServiceName]:
         """The services with a clear fault."""
-        return frozenset(c.service for c in self.seen if max(c.strength, c.led) >= _CLEAR)
+        return frozenset(c.service for c in self.observed if max(c.strength, c.lead_strength) >= _CLEAR)
 
     @cached_property
     def requests(self) -> RequestChanges:
         """The services in which requests became slower or take a different path."""
-        seen = self.reading.observations
+        seen = self.reading.telemetry
         return request_changes(seen.traces, self.reading.since, seen.logs)
 
     @cached_property
-    def weak_signs(self) -> dict[ServiceName, Clue]:
+    def outliers(self) -> dict[ServiceName, Clue]:
         """The clues from outliers, which point to a service without identifying a kind of fault.
 
         The result is empty if a service has a clear fault or if the traces clearly show the problem.
         """
-        seen = self.reading.observations
-        return {} if self.clear or self.requests.harm >= _CLEAR else outliers(seen.metrics, seen.window.end.timestamp())
+        seen = self.reading.telemetry
+        return (
+            {}
+            if self.clearly_faulty or self.requests.harm >= _CLEAR
+            else outliers(seen.metrics, seen.window.end.timestamp())
+        )
 
     @cached_property
     def candidates(self) -> tuple[Candidate, ...]:
@@ -89,32 +93,36 @@ class CauseContext:
         reading = self.reading
         suspected = {service: at.timestamp() for service, at in reading.alerting.items()}
         suspected |= {
-            s: c.at or reading.onset for s, c in self.weak_signs.items() if not is_machine(s, reading.observations)
+            s: c.at or reading.onset for s, c in self.outliers.items() if not is_machine(s, reading.telemetry)
         }
-        suspected |= {s: state.facts[0].since for s, state in self.walk.states.items() if state.strength >= SLIGHT}
+        suspected |= {
+            s: state.observations[0].since for s, state in self.walk.states.items() if state.strength >= SLIGHT
+        }
         below = {name for service in reading.alerting for name in reading.graph.dependencies(service)}
-        for change in reading.observations.changes:
+        for change in reading.telemetry.changes:
             if (
-                reading.felt_at
+                reading.first_affected_at
                 and change.service in below
-                and abs(reading.felt_at - change.at.timestamp()) <= ALERT_WAITS_SECONDS
+                and abs(reading.first_affected_at - change.at.timestamp()) <= ALERT_WAITS_SECONDS
             ):
-                suspected[change.service] = reading.felt_at
+                suspected[change.service] = reading.first_affected_at
         suspected |= dict.fromkeys(self.requests.suspects(), max(reading.onset, reading.since))
-        suspected |= {s: reading.felt_at or reading.since for s, clue in self.origin.items() if clue.strength > SLIGHT}
-        suspected |= {service: each.onset or reading.onset for service, each in reading.reported.items()}
-        suspected |= {c.service: c.onset for c in self.seen if c.service in suspected}
-        return (*self.seen, *further_candidates(suspected, self.seen))
+        suspected |= {
+            s: reading.first_affected_at or reading.since for s, clue in self.origin.items() if clue.strength > SLIGHT
+        }
+        suspected |= {service: each.onset or reading.onset for service, each in reading.symptom_alerts.items()}
+        suspected |= {c.service: c.onset for c in self.observed if c.service in suspected}
+        return (*self.observed, *further_candidates(suspected, self.observed))
 
     @cached_property
-    def sources(self) -> dict[ServiceName, ServiceName]:
+    def load_sources(self) -> dict[ServiceName, ServiceName]:
         """For each overloaded service, the caller whose requests overload it."""
-        return load_sources(self.candidates, self.reading.graph, self.reading.found)
+        return load_sources(self.candidates, self.reading.graph, self.reading.deviations)
 
     @cached_property
     def explained(self) -> dict[Candidate, tuple[float, ServiceName | None]]:
         """For each candidate, the share of its problem that a dependency explains, and the name of that dependency."""
-        return {c: explained_by(c, self.candidates, self.reading, self.sources) for c in self.candidates}
+        return {c: explained_by(c, self.candidates, self.reading, self.load_sources) for c in self.candidates}
 
     @cached_property
     def origin(self) -> dict[ServiceName, Clue]:
@@ -123,12 +131,12 @@ class CauseContext:
         The search starts at the alerting service that is nearest to customers. Caches are excluded, because a failing
         cache still responds quickly. There is no search in a discovered graph, where a missing call would end it.
         """
-        reading, seen = self.reading, self.reading.observations
+        reading, seen = self.reading, self.reading.telemetry
         affected = [service for service in reading.alerting if service in reading.graph.callees]
         if not affected or reading.components.is_discovered:
             return {}
         nearest = max(affected, key=lambda s: (s in reading.symptomatic, len(reading.graph.dependencies(s)), s))
-        onset = reading.felt_at or reading.since
+        onset = reading.first_affected_at or reading.since
         watched = {meaning_of(name).kind for each in seen.alerts if each.service == nearest for name in each.metrics}
         harm: Harm | None = "latency" if watched == {"latency"} and nearest not in reading.symptomatic else None
         found = observed_origin(seen.metrics, reading.graph, nearest, onset, seen.window.end.timestamp(), harm)
@@ -141,8 +149,8 @@ class CauseContext:
 
     def recurs(self, candidate: Candidate) -> str:
         """Return the earlier day on which a candidate's resource was used as much without harm, or an empty string."""
-        own, reading = candidate.own, self.reading
-        return reading.period.recurs(own.series, reading.observations.quiet_days) if own and candidate.strength else ""
+        own, reading = candidate.deviation, self.reading
+        return reading.period.recurs(own.series, reading.telemetry.quiet_days) if own and candidate.strength else ""
 
     def defect_of(self, candidate: Candidate) -> Lead | None:
         """Return the candidate's strongest lead that refers to a defect, or None."""

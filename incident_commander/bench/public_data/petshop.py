@@ -15,8 +15,8 @@ from typing import Literal, get_args
 import numpy as np
 from pydantic import JsonValue
 
-from ...analysis.root_cause.excess_errors import CallMetrics, Harm
-from ...analysis.root_cause.localisation import Localisation, localise
+from ...analysis.root_cause.origin.excess_errors import CallMetrics, Harm
+from ...analysis.root_cause.origin.localisation import Localisation, localise
 from ...domain.telemetry import FloatArray
 from ..figures import or_dash, table
 from ..reading import BadData

@@ -10,7 +10,7 @@ from ...analysis.call_graph import CallGraph
 from ...analysis.changes.in_effect import changes_in_effect
 from ...analysis.root_cause.alerts import ReadAlert
 from ...analysis.root_cause.reading import LONGEST_WAIT_SECONDS, IncidentReading
-from ...analysis.root_cause.request_changes import request_changes
+from ...analysis.root_cause.traces.request_changes import request_changes
 from ...analysis.words import sentence
 from ...domain.base import ServiceName
 from ...domain.findings import Defect
@@ -57,7 +57,7 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
         alerting: The time at which each service began to alert.
     """
     reading = IncidentReading(observations, alerting)
-    seen, onset = reading.observations, _onset(reading)
+    seen, onset = reading.telemetry, _onset(reading)
     groups = log_groups(seen, onset)
     risen = [each for each in groups if each.has_risen]
     varied = in_turns(groups, lambda each: (each.lines[0].service, _DIGITS.sub("", each.lines[0].message)[:60]), 2)
@@ -106,10 +106,12 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
 
 def _onset(reading: IncidentReading) -> datetime:
     """Estimate when the incident began, from the metrics and from the errors that are new."""
-    seen, onset = reading.observations, from_epoch(reading.period.onset) - _LAG
+    seen, onset = reading.telemetry, from_epoch(reading.period.onset) - _LAG
     errors = [each for each in log_groups(seen, onset) if each.is_bad and each.since]
     firsts = [each.lines[0].at for each in errors if each.has_risen and each.lines[0].at > onset - 4 * _LAG]
-    if errors and reading.felt_at is None:  # nothing dates the problem but the alert, which may have waited for long
+    if (
+        errors and reading.first_affected_at is None
+    ):  # nothing dates the problem but the alert, which may have waited for long
         quiet = max(min(each.at for each in seen.logs) + 10 * _LAG, onset - timedelta(seconds=LONGEST_WAIT_SECONDS))
         firsts += [each.lines[0].at for each in errors if each.lines[0].at > quiet and each.before >= _FAIR_SHARE]
     return min(firsts) - _MOMENT if firsts and min(firsts) < onset else onset
@@ -133,7 +135,7 @@ def _alert(read: ReadAlert, onset: datetime) -> Iterator[str]:
 def _components(
     reading: IncidentReading, names: Iterable[ServiceName], counts: Mapping[str, Counter[ServiceName]]
 ) -> Iterator[str]:
-    topology = reading.observations.topology
+    topology = reading.telemetry.topology
     listed = {each.name: each for each in topology.services}
     assumed = {(each.service, each.value) for each in topology.inferred if each.about == "call" and each.is_assumed}
     for name in sorted(names, key=lambda name: ([not each[name] for each in counts.values()], name)):
@@ -153,8 +155,8 @@ def _metrics(reading: IncidentReading, onset: float) -> Iterator[Entry]:
     are left out.
     """
     found = [
-        *((e.score, e.onset, e.series, sentence(e)) for e in reading.found if e.ended is None or e.ended >= onset),
-        *((each.size, each.since, each.series, f"{each.what}.") for each in reading.facts if each.series),
+        *((e.score, e.onset, e.series, sentence(e)) for e in reading.deviations if e.ended is None or e.ended >= onset),
+        *((each.size, each.since, each.series, f"{each.what}.") for each in reading.observations if each.series),
         *((_SIZE_OF_SHIFT, onset, each.series, each.sentence) for each in reading.shifts),
     ]
     families: dict[object, set[tuple[str, str]]] = {}
@@ -167,7 +169,7 @@ def _metrics(reading: IncidentReading, onset: float) -> Iterator[Entry]:
 
 def _traces(reading: IncidentReading, onset: datetime) -> Iterator[Entry]:
     """Yield the places where requests leave their usual path, and the operations that got slower or fail more often."""
-    seen = reading.observations
+    seen = reading.telemetry
     for service, diversion in request_changes(seen.traces, onset.timestamp(), seen.logs).diverted.items():
         yield service, f"{service}: {diversion.sentence}"
     yield from ((each.service, each.sentence) for each in compared_operations(seen.traces, onset) if each.is_worse)
@@ -181,7 +183,7 @@ def _defect(found: Defect) -> str:
 
 def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
     """Yield the changes, nearest to the onset first. A deployed commit is listed with its deployment."""
-    changes = reading.observations.changes
+    changes = reading.telemetry.changes
     placed = changes_in_effect(changes, reading.names)
     entries = [(each.at, each.service, change) for each in placed for change in (each.by, each.change) if change]
     known = {id(change) for _, _, change in entries}
@@ -195,12 +197,12 @@ def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
 
 
 def _unmonitored(reading: IncidentReading) -> Iterator[str]:
-    seen = reading.observations
+    seen = reading.telemetry
     measured = {each.service for each in (*seen.metrics, *seen.discovered)}
     for what, have in (("metrics", measured), ("log lines", {each.service for each in seen.logs})):
         if lacking := sorted(reading.names - have):
             yield f"There are no {what} of {some_of(lacking, _MOST_NAMED) if have else 'any component'}."
     if reading.components.is_partial:
         yield "The list of calls is probably incomplete. A call with a question mark is only assumed."
-    yield from (f"{each.about}: {each.what}." for each in reading.facts if each.form == "unmonitored")
+    yield from (f"{each.about}: {each.what}." for each in reading.observations if each.kind == "unmonitored")
     yield from dict.fromkeys(f"{each.signal}: {each.reason}" for each in seen.gaps)

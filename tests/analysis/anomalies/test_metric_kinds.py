@@ -1,6 +1,6 @@
 import pytest
 
-from incident_commander.analysis.anomalies.metric_kinds import meaning_of
+from incident_commander.analysis.meaning.metric_kinds import meaning_of
 
 
 @pytest.mark.parametrize(

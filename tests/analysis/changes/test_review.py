@@ -7,7 +7,7 @@ import pytest
 from incident_commander.analysis.call_graph import call_graph
 from incident_commander.analysis.changes.review import review_changes
 from incident_commander.analysis.changes.suspicion import Trouble
-from incident_commander.analysis.symptoms import Symptom
+from incident_commander.analysis.meaning.symptoms import Symptom
 from incident_commander.domain.telemetry import Change, Observations, Topology, Window
 
 BEGAN = datetime(2026, 3, 2, 12, tzinfo=UTC)

@@ -2,7 +2,7 @@ import numpy as np
 import pytest
 
 from incident_commander.analysis.call_graph import CallGraph
-from incident_commander.analysis.root_cause.observed_origin import observed_origin
+from incident_commander.analysis.root_cause.origin.observed_origin import observed_origin
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import FloatArray, MetricSeries
 

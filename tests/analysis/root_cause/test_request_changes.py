@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.analysis.root_cause.request_changes import request_changes
+from incident_commander.analysis.root_cause.traces.request_changes import request_changes
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import Span
 

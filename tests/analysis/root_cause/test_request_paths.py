@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from incident_commander.agents.diagnosis import diagnose
-from incident_commander.analysis.root_cause.request_changes import request_changes
+from incident_commander.analysis.root_cause.traces.request_changes import request_changes
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.provenance import Provenance
 from incident_commander.domain.telemetry import LogRecord, Observations, Window

@@ -5,9 +5,9 @@ from collections.abc import Iterable
 import numpy as np
 import pytest
 
+from incident_commander.analysis.root_cause.lead_rules.stopped_services import stopped_service
 from incident_commander.analysis.root_cause.ranking import Ranking, rank_causes
 from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.analysis.root_cause.stopped_services import stopped_service
 from incident_commander.domain.telemetry import MetricSeries
 
 from ..series import level, series

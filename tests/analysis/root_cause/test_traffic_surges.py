@@ -10,15 +10,15 @@ from hypothesis import strategies as st
 
 from incident_commander.analysis.call_graph import call_graph
 from incident_commander.analysis.clues import Passing
-from incident_commander.analysis.root_cause.entry_points import behind, edges
-from incident_commander.analysis.root_cause.leads import leads_in
-from incident_commander.analysis.root_cause.reading import IncidentReading
-from incident_commander.analysis.root_cause.traffic_surges import (
+from incident_commander.analysis.root_cause.lead_rules.entry_points import behind, edges
+from incident_commander.analysis.root_cause.lead_rules.traffic_surges import (
     passing_crowd,
     passing_job,
     rise_of,
     suddenness,
 )
+from incident_commander.analysis.root_cause.leads import leads_in
+from incident_commander.analysis.root_cause.reading import IncidentReading
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import FloatArray, MetricSeries, Observations, Topology
 

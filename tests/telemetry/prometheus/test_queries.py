@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.anomalies.metric_kinds import meaning_of
+from incident_commander.analysis.meaning.metric_kinds import meaning_of
 from incident_commander.sandbox.archive import COLUMNS
 from incident_commander.telemetry.prometheus import QueriesError, load_queries
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.root_cause.request_changes import request_changes
+from incident_commander.analysis.root_cause.traces.request_changes import request_changes
 from incident_commander.domain.telemetry import Window
 from incident_commander.telemetry.traces import ServerAt, TracesSource
 from incident_commander.telemetry.traces.access import client_of

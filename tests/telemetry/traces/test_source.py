@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from incident_commander.analysis.root_cause.request_changes import request_changes
+from incident_commander.analysis.root_cause.traces.request_changes import request_changes
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import Incomplete, Span, Window
 from incident_commander.telemetry.traces import ServerAt, TracesSource, jaeger_source, tempo_source

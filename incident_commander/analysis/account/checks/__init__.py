@@ -5,7 +5,7 @@ Each check is also an evidence rule with the same name.
 
 from collections.abc import Callable, Iterable
 
-from ...cluster.finding import Finding
+from ...defects.finding import Finding
 from ..view import Account
 from .changes import changed_setting
 from .network import blocked_path

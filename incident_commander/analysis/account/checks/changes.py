@@ -9,7 +9,7 @@ from ....domain.api_calls import REMOVING, edits_text
 from ....domain.base import ServiceName
 from ....domain.telemetry import Change
 from ....domain.texts.secret_patterns import HIDDEN
-from ...cluster.finding import CERTAIN, POSSIBLE, PROBABLE, Finding
+from ...defects.finding import CERTAIN, POSSIBLE, PROBABLE, Finding
 from ..blame import RECENT_SECONDS, Blamed, first_of, growth_of, release_of
 from ..explaining import finding_of
 from ..matching import ANY_ERROR, blamed_service

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from ....domain.account import Resource
 from ....domain.base import ServiceName
-from ...cluster.finding import CERTAIN, LATENT, POSSIBLE, PROVEN, Finding
+from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROVEN, Finding
 from ..blame import RECENT_SECONDS, Blamed, blamed_for
 from ..explaining import finding_of
 from ..reachability import Block, block_between

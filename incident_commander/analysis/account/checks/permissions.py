@@ -9,7 +9,7 @@ from ....domain.account import ApiCall, Grant, Resource
 from ....domain.account_fields import canonical
 from ....domain.base import ServiceName
 from ...clues import Clue
-from ...cluster.finding import CERTAIN, PROVEN, Finding
+from ...defects.finding import CERTAIN, PROVEN, Finding
 from ...words import quoted
 from ..blame import RECENT_SECONDS, blamed_for
 from ..explaining import finding_of

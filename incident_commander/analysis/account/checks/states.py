@@ -8,9 +8,9 @@ from datetime import datetime
 from ....domain.account import Resource
 from ....domain.api_calls import HEALTH
 from ...clues import Clue
-from ...cluster.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
-from ...facts.errors import reason_in
-from ...facts.forms import CONNECTING
+from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
+from ...meaning.errors import parse_error
+from ...meaning.observation_kinds import CONNECTING
 from ...words import quoted
 from ..blame import RECENT_SECONDS, Blamed, blamed_for
 from ..explaining import finding_of
@@ -159,8 +159,8 @@ def _dead_letters(queue: Resource, account: Account) -> Iterator[Finding]:
     mappings = (mapping for each in sources for mapping in state.referring(each, "consumes"))
     consumers = [each.service for each in (*mappings, *sources) if each.service and each.service not in account.queues]
     logged = account.logged(consumers or [name for each in sources for name in account.callers(each)], ANY_ERROR)
-    reason = reason_in(logged.text) if logged else None
-    if logged is None or (reason and not reason.is_vague and reason.form in (*CONNECTING, "timed_out")):
+    reason = parse_error(logged.text) if logged else None
+    if logged is None or (reason and not reason.is_vague and reason.kind in (*CONNECTING, "timed_out")):
         return
     resources = [each for each in state.resources if each.service == logged.service]
     blamed: Blamed | None = blamed_for(_POISON, resources, logged.since, account)

@@ -11,7 +11,7 @@ import numpy as np
 from ....domain.base import ServiceName
 from ....domain.telemetry import FloatArray, MetricSeries
 from ....domain.texts.wording import metric_text
-from ...anomalies.metric_kinds import meaning_of, milliseconds, words_in
+from ...meaning.metric_kinds import meaning_of, milliseconds, words_in
 from ...words import amount
 
 MINUTE = 60.0

@@ -3,7 +3,7 @@
 Each check is also an evidence rule with the same name.
 """
 
-from ..finding import Check
+from ...defects.finding import Check
 from .admission import refused_pods
 from .autoscalers import limited_autoscaler
 from .control_plane import stalled_control_plane

@@ -21,8 +21,8 @@ from ....domain.cluster import (
     quantity_text,
 )
 from ....domain.findings import FaultKind
+from ...defects.finding import CERTAIN, POSSIBLE, PROVEN, Aspect, Finding, anything
 from ..apps import App
-from ..finding import CERTAIN, POSSIBLE, PROVEN, Aspect, Finding, anything
 from ..kubectl import change, kubectl, on, patch
 from ..output import quote, quote_line
 from ..quotas import amount, full_quota, requested, usage

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from ....domain.cluster import Autoscaler
 from ....domain.texts.wording import counted
-from ..finding import LATENT, POSSIBLE, Finding
+from ...defects.finding import LATENT, POSSIBLE, Finding
 from ..kubectl import on, patch
 from ..output import quote
 from ..view import Cluster

@@ -8,8 +8,8 @@ from datetime import datetime, timedelta
 
 from ....domain.cluster import Workload
 from ....domain.texts.wording import duration
+from ...defects.finding import CERTAIN, Finding, of_pods
 from ..apps import App
-from ..finding import CERTAIN, Finding, of_pods
 from ..kubectl import kubectl, patch_pods
 from ..provisioning import is_on_fargate
 from ..troubles import Trouble

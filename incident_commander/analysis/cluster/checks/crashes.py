@@ -6,8 +6,8 @@ from datetime import timedelta
 from ....domain.cluster import Container, ContainerStatus, Job, Pod
 from ....domain.findings import FaultKind
 from ....domain.texts.wording import counted, duration, listed
+from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
 from ..errors import fault_of, with_cause
-from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
 from ..kubectl import on
 from ..output import errors_before, last_words, quote, quote_fully, quote_line, recent_output
 from ..troubles import Trouble, keeps_ending

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from ....domain.cluster import Service, Template, Workload
 from ....domain.texts.wording import listed
+from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
 from ..apps import App
-from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
 from ..kubectl import change, kubectl, on, patch, patch_pods
 from ..names import core
 from ..output import is_error

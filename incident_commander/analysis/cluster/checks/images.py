@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from ....domain.cluster import Container, Template
-from ..finding import Finding, of_pods
+from ...defects.finding import Finding, of_pods
 from ..kubectl import change, kubectl, on, patch_container
 from ..output import quote
 from ..troubles import Trouble

@@ -6,7 +6,7 @@ from datetime import timedelta
 from ....domain.cluster import Ingress, Service
 from ....domain.cluster.network import BackendService
 from ....domain.texts.wording import listed
-from ..finding import CERTAIN, PROBABLE, Finding
+from ...defects.finding import CERTAIN, PROBABLE, Finding
 from ..kubectl import on, patch
 from ..output import quote
 from ..view import Cluster

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from ....domain.base import ServiceName
 from ....domain.cluster import Namespace, NetworkPolicy
 from ....domain.cluster.network import Peer, PolicyRule
+from ...defects.finding import CERTAIN, POSSIBLE, Finding
 from ..apps import App
-from ..finding import CERTAIN, POSSIBLE, Finding
 from ..kubectl import on
 from ..ports import number_of, served_by
 from ..view import Cluster

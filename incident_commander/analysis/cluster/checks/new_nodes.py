@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from ....domain.cluster import Event, Node
 from ....domain.texts.wording import duration
-from ..finding import LATENT, PROBABLE, Finding, of_pods
+from ...defects.finding import LATENT, PROBABLE, Finding, of_pods
 from ..kubectl import kubectl, on
 from ..node_agents import reported_on
 from ..output import quote_fully

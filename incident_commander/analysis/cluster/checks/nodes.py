@@ -9,8 +9,8 @@ from datetime import timedelta
 from ....domain.cluster import Condition, DaemonSet, Node
 from ....domain.findings import FaultKind
 from ....domain.texts.wording import listed
+from ...defects.finding import LATENT, POSSIBLE, PROVEN, Finding
 from ..contrast import label_of
-from ..finding import LATENT, POSSIBLE, PROVEN, Finding
 from ..kubectl import kubectl, on
 from ..node_agents import reported_on
 from ..output import quote

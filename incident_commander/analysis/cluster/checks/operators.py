@@ -6,9 +6,9 @@ from dataclasses import replace
 from ....domain.base import ServiceName
 from ....domain.cluster import Autoscaler, Custom, Namespace, Service
 from ....domain.cluster.workloads import Managed
+from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
 from ..apps import App
 from ..errors import fault_of
-from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
 from ..kubectl import on
 from ..operators import Key, Operators, Report, key_of, with_owner
 from ..view import Cluster

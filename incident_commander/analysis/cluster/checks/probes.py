@@ -8,9 +8,9 @@ from functools import cache, partial
 
 from ....domain.cluster import Container, ContainerStatus, Event, Pod, Probe, Template
 from ....domain.texts.wording import listed
+from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
 from ..contrast import healthy_pods, twins_of, was_ready
 from ..errors import fault_of, with_cause
-from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
 from ..kubectl import change, on, patch_container
 from ..output import is_error, last_words, quote, quote_fully, recent_output
 from ..ports import number_of, served_by

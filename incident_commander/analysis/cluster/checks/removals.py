@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from ....domain.base import ServiceName
 from ....domain.cluster import Claim, DaemonSet, DisruptionBudget, Event, Namespace, Node, Object, Pod
 from ....domain.texts.wording import counted, duration, listed
+from ...defects.finding import CERTAIN, LATENT, POSSIBLE, Finding
 from ..apps import App
-from ..finding import CERTAIN, LATENT, POSSIBLE, Finding
 from ..kubectl import on
 from ..output import is_error, quote_fully
 from ..provisioning import REMOVAL, is_leaving, leaving_since

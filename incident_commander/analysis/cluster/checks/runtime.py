@@ -9,8 +9,8 @@ from datetime import datetime
 
 from ....domain.cluster import Container, ContainerStatus, Pod, Template, quantity, quantity_text
 from ....domain.texts.wording import counted, listed
+from ...defects.finding import CERTAIN, POSSIBLE, PROBABLE, PROVEN, Finding, anything, of_pods
 from ..contrast import healthy_pods, label_of
-from ..finding import CERTAIN, POSSIBLE, PROBABLE, PROVEN, Finding, anything, of_pods
 from ..kubectl import change, kubectl, on, patch_pods
 from ..output import line_with, quote, quote_line, recent_output
 from ..provisioning import ARCHITECTURE

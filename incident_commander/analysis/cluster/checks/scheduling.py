@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 from ....domain.cluster import DaemonSet, Node, Template, quantity, quantity_text
 from ....domain.texts.wording import counted, listed
-from ..finding import LATENT, Aspect, Finding, of_pods
+from ...defects.finding import LATENT, Aspect, Finding, of_pods
 from ..kubectl import change, kubectl, on, patch_pods
 from ..output import quote_line
 from ..placement import Obstacle, Placement, untolerated

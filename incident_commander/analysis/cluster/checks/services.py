@@ -8,8 +8,8 @@ from functools import cache
 
 from ....domain.cluster import Autoscaler, Custom, Ingress, Job, Pod, Service, ServicePort, Template, Workload
 from ....domain.texts.wording import listed
+from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything
 from ..apps import App
-from ..finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything
 from ..kubectl import change, kubectl, on, patch
 from ..names import Names
 from ..ports import number_of, served_by

@@ -7,8 +7,8 @@ from datetime import datetime, timedelta
 
 from ....domain.cluster import Claim, Container, PersistentVolume, PodSpec, StorageClass, Template, quantity
 from ....domain.texts.wording import listed
+from ...defects.finding import PROBABLE, Finding, of_pods
 from ..apps import App
-from ..finding import PROBABLE, Finding, of_pods
 from ..kubectl import change, kubectl, on, patch, patch_pods
 from ..output import line_with, quote, quote_line, recent_output
 from ..quotas import full_quota, usage

@@ -7,7 +7,7 @@ from ...changes.review import Review
 from ...clues import SUPPORTING, Clue
 from ...words import sentence
 from ..candidates import Candidate
-from ..releases import suspected_releases
+from ..lead_rules.releases import suspected_releases
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, traffic_factor
 from ..weighing import CauseContext, rule
 
@@ -33,18 +33,20 @@ def harmless_change(candidate: Candidate, context: CauseContext) -> Iterator[Clu
 @rule
 def effect_of_change(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     if context.reviews_of(candidate) and (review := context.blamed(candidate.service)):
-        told = sentence(candidate.own) if candidate.own is not None else ""
+        told = sentence(candidate.deviation) if candidate.deviation is not None else ""
         yield from (Clue(step.signal, step.text, at=step.onset) for step in review.chain if step.text != told)
 
 
 @rule
 def failure_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     service, reading, review = candidate.service, context.reading, context.blamed(candidate.service)
-    failed = [d.onset for d in reading.bad if d.series.service == service and d.meaning.kind == "errors"]
-    if not failed or review is None or traffic_factor(service, reading.found) > GROWN:
+    failed = [d.onset for d in reading.abnormal if d.series.service == service and d.meaning.kind == "errors"]
+    if not failed or review is None or traffic_factor(service, reading.deviations) > GROWN:
         return
     # Failing also allocates memory. A leak is different: it grows first, and requests fail when it nears a limit.
-    allocates = candidate.fault == "memory_leak" and candidate.own is not None and candidate.own.capacity is None
+    allocates = (
+        candidate.fault == "memory_leak" and candidate.deviation is not None and candidate.deviation.capacity is None
+    )
     is_effect = candidate.fault == "overload" or (allocates and min(failed) <= candidate.onset + SIMULTANEOUS_SECONDS)
     if is_effect and -SIMULTANEOUS_SECONDS <= min(failed) - review.change.at.timestamp() <= _AT_ONCE_SECONDS:
         what = f"Errors in {service} began right after it was changed, and its traffic did not grow."
@@ -59,7 +61,10 @@ def follows_bad_release(candidate: Candidate, context: CauseContext) -> Iterator
         return
     if candidate.fault == "bad_deploy" and (rival := suspected.get(candidate.service)):
         share = (1.0 - rival.support / release.support) / (1.0 - RIVAL)
-    elif candidate.fault not in ("unknown", "slow_instance") and max(candidate.strength, candidate.led) > SUPPORTING:
+    elif (
+        candidate.fault not in ("unknown", "slow_instance")
+        and max(candidate.strength, candidate.lead_strength) > SUPPORTING
+    ):
         # A coincidence in time explains symptoms, but not a fault that has evidence of its own.
         share = release.difference
     else:

@@ -17,7 +17,7 @@ _LEAST_BYTES = 2**20
 def near_its_limit(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Compare rising resource usage with the pods' limit, which most metrics do not include."""
     resource = {"overload": "cpu", "memory_leak": "memory"}.get(candidate.fault, "")
-    own = (d for d in context.reading.bad if d.series.service == candidate.service and d.capacity is None)
+    own = (d for d in context.reading.abnormal if d.series.service == candidate.service and d.capacity is None)
     used = [d for d in own if d.meaning.resource == resource and d.series.unit in ("", "bytes", "cores")]
     if not used or not (limit := _limit(candidate, resource, context)):
         return
@@ -41,6 +41,6 @@ def victim_of_defect(candidate: Candidate, context: CauseContext) -> Iterator[Cl
 
 def _limit(candidate: Candidate, resource: str, context: CauseContext) -> float:
     """Return the resource limit of a service's main container, or 0 if it has none."""
-    states = context.reading.observations.clusters
+    states = context.reading.telemetry.clusters
     own = (each for state in states for each in state.of(Workload) if state.service(each) == candidate.service)
     return max((quantity(each.template.main.resources.limits.get(resource, "")) for each in own), default=0.0)

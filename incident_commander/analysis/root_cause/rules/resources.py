@@ -17,20 +17,20 @@ _VAGUE: frozenset[FaultKind] = frozenset(("unknown", "queue_backlog", "slow_inst
 
 @rule
 def exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if candidate.own is not None and candidate.strength > 0:
-        yield Clue("metrics", sentence(candidate.own), candidate.strength, candidate.own.onset)
+    if candidate.deviation is not None and candidate.strength > 0:
+        yield Clue("metrics", sentence(candidate.deviation), candidate.strength, candidate.deviation.onset)
 
 
 @rule
 def own_symptom(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if candidate.own is not None and candidate.strength == 0:
-        yield Clue("metrics", sentence(candidate.own), candidate.own.score, candidate.own.onset)
+    if candidate.deviation is not None and candidate.strength == 0:
+        yield Clue("metrics", sentence(candidate.deviation), candidate.deviation.score, candidate.deviation.onset)
 
 
 @rule
 def inside_and_interface(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    felt = [d for d in context.reading.bad if d.series.service == candidate.service and is_symptom(d)]
-    if felt and candidate.strength > 0 and candidate.own not in felt:
+    felt = [d for d in context.reading.abnormal if d.series.service == candidate.service and is_symptom(d)]
+    if felt and candidate.strength > 0 and candidate.deviation not in felt:
         yield Clue(
             "metrics",
             f"Requests to this service are also affected. {sentence(felt[0])}",
@@ -41,8 +41,8 @@ def inside_and_interface(candidate: Candidate, context: CauseContext) -> Iterato
 
 @rule
 def no_exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    inside = any(c.service == candidate.service and (c.strength or c.led) for c in context.seen)
-    if candidate.own is not None and not inside:
+    inside = any(c.service == candidate.service and (c.strength or c.lead_strength) for c in context.observed)
+    if candidate.deviation is not None and not inside:
         if context.reading.has_resource_metrics(candidate.service):
             yield Clue("metrics", f"No measured resource of {candidate.service} is near its limit.")
         else:
@@ -52,7 +52,7 @@ def no_exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterat
 @rule
 def false_gauge(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     fills = candidate.fault in ("memory_leak", "disk_full") and candidate.strength > 0
-    if fills and candidate.own is not None and not context.reading.symptomatic and jumped(candidate.own):
+    if fills and candidate.deviation is not None and not context.reading.symptomatic and jumped(candidate.deviation):
         yield Clue(
             "metrics", f"The metric jumped suddenly, but the latency and errors of {candidate.service} are normal."
         )
@@ -60,28 +60,35 @@ def false_gauge(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
 
 @rule
 def outlying_metric(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if clue := context.weak_signs.get(candidate.service):
+    if clue := context.outliers.get(candidate.service):
         yield clue
 
 
 @rule
 def more_requests(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if candidate.fault == "overload" and (grown := traffic_factor(candidate.service, context.reading.found)) > GROWN:
+    if (
+        candidate.fault == "overload"
+        and (grown := traffic_factor(candidate.service, context.reading.deviations)) > GROWN
+    ):
         yield Clue("metrics", f"Requests to {candidate.service} grew to {multiple(grown)} times the usual rate.")
 
 
 @rule
 def retried_requests(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     service = candidate.service
-    if candidate.fault == "overload" and service not in context.sources and is_retried(service, context.reading.found):
+    if (
+        candidate.fault == "overload"
+        and service not in context.load_sources
+        and is_retried(service, context.reading.deviations)
+    ):
         yield Clue("metrics", f"Requests to {service} grew only after it became slow, so they are retries.")
 
 
 @rule
 def memory_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     service = candidate.service
-    if candidate.fault == "overload" and traffic_factor(service, context.reading.found) < SURGE:
-        for hog in (c for c in context.seen if (c.service, c.fault) == (service, "memory_leak") and c.strength):
+    if candidate.fault == "overload" and traffic_factor(service, context.reading.deviations) < SURGE:
+        for hog in (c for c in context.observed if (c.service, c.fault) == (service, "memory_leak") and c.strength):
             if hog.onset <= candidate.onset + SIMULTANEOUS_SECONDS:
                 what = f"Memory usage in {service} grew without a traffic spike, and a leak also uses CPU."
                 yield Clue("metrics", what, min(1.0, 2.0 * hog.strength))
@@ -90,7 +97,7 @@ def memory_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Cl
 @rule
 def requests_pile_up(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     if candidate.fault in ("connection_pool_exhaustion", "overload"):
-        for slowed in (c for c in context.seen if (c.service, c.fault) == (candidate.service, "node_failure")):
+        for slowed in (c for c in context.observed if (c.service, c.fault) == (candidate.service, "node_failure")):
             if slowed.onset <= candidate.onset + SIMULTANEOUS_SECONDS / 2:
                 yield Clue("metrics", f"{slowed.service} became slower, so requests are piling up.", slowed.strength)
 

@@ -27,7 +27,7 @@ def usual_at_this_time(candidate: Candidate, context: CauseContext) -> Iterator[
 
 @rule
 def began_later(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    first, felt_at = _first(candidate, context), context.reading.felt_at
+    first, felt_at = _first(candidate, context), context.reading.first_affected_at
     # What began by the time the alerting service was affected may still be its cause, whatever stirred before.
     if first and (lag := candidate.onset - first[0]) > SIMULTANEOUS_SECONDS and candidate.onset > (felt_at or 0.0):
         where = "the same service" if first[1] == candidate.service else first[1]
@@ -39,8 +39,10 @@ def _first(candidate: Candidate, context: CauseContext) -> tuple[float, ServiceN
     """Return the onset and service of the earliest clear anomaly, or None if there is nothing to compare the candidate
     with.
     """
-    if candidate not in context.seen or candidate.is_older or len({c.service for c in context.seen}) < 2:
+    if candidate not in context.observed or candidate.is_older or len({c.service for c in context.observed}) < 2:
         return None
-    clear = _FAINT * max(c.own.score if c.own else 1.0 for c in context.seen if c.service == candidate.service)
-    rivals = (c for c in context.seen if not c.is_older and (c.own is None or c.own.score >= clear))
+    clear = _FAINT * max(
+        c.deviation.score if c.deviation else 1.0 for c in context.observed if c.service == candidate.service
+    )
+    rivals = (c for c in context.observed if not c.is_older and (c.deviation is None or c.deviation.score >= clear))
     return min((c.onset, c.service) for c in (candidate, *rivals))

@@ -6,8 +6,8 @@ from dataclasses import replace
 from ....domain.base import ServiceName
 from ....domain.texts.wording import listed
 from ...clues import SUPPORTING, Clue
-from ..caches import asked_instead
 from ..candidates import LOADS, Candidate
+from ..lead_rules.caches import asked_instead
 from ..reading import IncidentReading
 from ..weighing import CauseContext, rule
 
@@ -36,11 +36,18 @@ def explained_by_dependency(candidate: Candidate, context: CauseContext) -> Iter
     share, by = (0.0, None) if is_settled else context.explained[candidate]
     if release := context.release_of(candidate):
         share *= 1.0 - release.difference  # a dependency would affect the old instances too
-    if candidate.own is not None and candidate.own.meaning.resource == "pool" and by not in context.reading.symptomatic:
+    if (
+        candidate.deviation is not None
+        and candidate.deviation.meaning.resource == "pool"
+        and by not in context.reading.symptomatic
+    ):
         # A callee that is neither slow nor failing delays nobody: the caller itself holds these connections.
-        share *= 1.0 if any(c.service == by and c.led for c in context.seen) else SUPPORTING
+        share *= 1.0 if any(c.service == by and c.lead_strength for c in context.observed) else SUPPORTING
     if by is not None:
-        if not any(c.service == by and (c.strength or c.led) for c in context.seen) and by in context.origin:
+        if (
+            not any(c.service == by and (c.strength or c.lead_strength) for c in context.observed)
+            and by in context.origin
+        ):
             # Mere symptoms of a dependency explain nothing if the added time or errors do not come from it.
             share *= 1.0 + min(0.0, context.origin[by].strength)
         yield Clue(
@@ -51,11 +58,11 @@ def explained_by_dependency(candidate: Candidate, context: CauseContext) -> Iter
 @rule
 def load_from_elsewhere(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     service, graph = candidate.service, context.reading.graph
-    if candidate.fault == "overload" and (source := context.sources.get(service)):
+    if candidate.fault == "overload" and (source := context.load_sources.get(service)):
         yield Clue(
             "metrics",
             f"The requests that overload {service} come from {source}, which is also overloaded.",
-            1.0 - candidate.led,
+            1.0 - candidate.lead_strength,
         )
     for lead in () if context.is_own_fault(service) else context.leads.leads:
         below = lead.fault in ("attack_traffic", "credential_compromise") and service in graph.dependencies(
@@ -80,10 +87,10 @@ def load_from_elsewhere(candidate: Candidate, context: CauseContext) -> Iterator
 def origin_of_excess(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     # If a service has neither latency nor errors to read, its problem seems to begin in its callers.
     called = context.reading.graph.callees.get(candidate.service, frozenset())
-    unread = any(c.service in called and c.service not in context.origin for c in context.seen)
+    unread = any(c.service in called and c.service not in context.origin for c in context.observed)
     if (clue := context.origin.get(candidate.service)) and clue.strength > 0 and not unread:
         # In a discovered graph, most dependencies are unknown or do not measure their requests.
-        sure = SUPPORTING if context.reading.observations.topology.is_partial else 1.0
+        sure = SUPPORTING if context.reading.telemetry.topology.is_partial else 1.0
         yield unless_queued(replace(clue, strength=sure * clue.strength), True, candidate, context)
 
 
@@ -105,7 +112,11 @@ def unless_queued(clue: Clue, supports: bool, candidate: Candidate, context: Cau
     graph = context.reading.graph
     waiting = (candidate.service,) if supports else graph.callers.get(candidate.service, ())
     slow = {d.series.service for d in context.reading.harmful if d.meaning.kind == "latency"}
-    pools = (c for c in context.seen if c.service in waiting and c.own is not None and c.own.meaning.resource == "pool")
+    pools = (
+        c
+        for c in context.observed
+        if c.service in waiting and c.deviation is not None and c.deviation.meaning.resource == "pool"
+    )
     shares = (
         context.explained[c][0] * c.strength
         for c in pools
@@ -121,11 +132,13 @@ def reached_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
     them.
     """
     service, reading, graph = candidate.service, context.reading, context.reading.graph
-    loaded = {service, *(other for other, source in context.sources.items() if source == service)}
+    loaded = {service, *(other for other, source in context.load_sources.items() if source == service)}
     loaded |= {queue for queue in graph.callees.get(service, ()) if service in reading.consumers(queue)}
-    if candidate.fault in ("attack_traffic", "credential_compromise") or (candidate.fault in LOADS and candidate.led):
+    if candidate.fault in ("attack_traffic", "credential_compromise") or (
+        candidate.fault in LOADS and candidate.lead_strength
+    ):
         loaded |= set(graph.dependencies(service))
-    elif reading.observations.topology.kind_of(service) == "cache":
+    elif reading.telemetry.topology.kind_of(service) == "cache":
         loaded |= asked_instead(service, graph)
     if (shown := context.defect_of(candidate)) and shown.defect:
         loaded |= {*shown.defect.affected, *(() if shown.is_guess else reading.alerting)}

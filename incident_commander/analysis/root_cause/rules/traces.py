@@ -35,7 +35,7 @@ def no_added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Cl
 def changed_path(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     if found := context.requests.diverted.get(candidate.service):
         # In telemetry that was read only in part, steps seem to be missing.
-        whole = not any(gap.signal == found.signal for gap in context.reading.observations.gaps)
+        whole = not any(gap.signal == found.signal for gap in context.reading.telemetry.gaps)
         yield Clue(
             found.signal, found.sentence, found.strength * _news(candidate, context) * (1.0 if whole else _PARTIAL)
         )

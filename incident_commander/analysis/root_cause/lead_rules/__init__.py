@@ -1,0 +1,1 @@
+"""The rules that propose a cause."""

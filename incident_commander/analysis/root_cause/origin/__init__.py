@@ -1,0 +1,1 @@
+"""Finds the service in which added latency or errors originate."""

@@ -1,0 +1,1 @@
+"""Compares the requests before and after the onset."""

@@ -1,0 +1,45 @@
+"""One parser reads the reason of an error, whichever program wrote it."""
+
+import pytest
+
+from incident_commander.analysis.meaning.errors import parse_error
+from incident_commander.analysis.observations import has_requirements
+
+
+@pytest.mark.parametrize(
+    ("line", "form"),
+    [
+        ("dial tcp 10.0.0.5:5432: connect: connection refused", "refused"),
+        ("upstream timed out (110: Connection timed out) while reading response header", "timed_out"),
+        ("getaddrinfo for sql.example failed: Name or service not known", "name_not_found"),
+        ("Access denied for user 'shop'@'10.0.0.4' (using password: YES)", "bad_login"),
+        ("permission denied for table orders", "forbidden"),
+        ("cannot execute INSERT in a read-only transaction", "read_only"),
+        ("write /var/lib/data: no space left on device", "out_of_space"),
+        ("server reached pm.max_children setting (10), consider raising it", "pool_full"),
+        ("processlist threads state waiting for table metadata lock", "locked"),
+    ],
+)
+def test_an_error_gives_its_reason(line, form):
+    assert parse_error(line).kind == form
+
+
+def test_the_code_in_a_stack_trace_is_not_read_as_a_reason():
+    trace = 'Traceback (most recent call last):\n  File "app.py", line 3\n    on_timeout(reload=True)\nKeyError: 7'
+    assert (parse_error(trace).kind, parse_error(trace).excerpt) == ("exception", "KeyError: 7")
+
+
+def test_a_clock_that_is_off_by_milliseconds_is_no_fault():
+    assert parse_error("clock skew of 439 ms against the time server") is None
+
+
+def test_a_kind_of_fault_needs_each_group_of_its_observations():
+    assert not has_requirements("bad_deploy", {"exception"})
+    assert not has_requirements("attack_traffic", {"bad_login"})
+    assert not has_requirements("service_down", {"down"})
+    assert has_requirements("service_down", {"down", "missed"})
+
+
+def test_a_reason_that_the_program_only_guesses_is_vague():
+    assert parse_error("Worker (pid:221) was sent SIGKILL! Perhaps out of memory?").is_vague
+    assert not parse_error("Killed process 221: out of memory").is_vague
