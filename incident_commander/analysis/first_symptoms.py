@@ -9,22 +9,32 @@ import numpy as np
 from ..domain.base import ServiceName
 from ..domain.telemetry import AlertSignal, Change, FloatArray, MetricSeries, Observations
 from .anomalies.deviations import clean
+from .anomalies.excursions import true_ranges
 from .call_graph import reached_from
 from .meaning.metric_kinds import meaning_of
 
 _MINUTE_SECONDS = 60.0
 _SLACK_SECONDS = 90.0
 """How long after a symptom its cause may be dated: one minute for a metric's period, and the rest for clock skew."""
-_LINGERS_SECONDS = 300.0
+_RESPONSE_SECONDS = 300.0
 """How long after the last error a change still counts as a response to the errors."""
 _SAME_WAVE_SECONDS = 300.0
 """An alert that fired more than this long before the present wave of alerts belongs to an earlier problem."""
-_WAY_TO_THRESHOLD = 0.5
+_MIN_SHARE_TO_THRESHOLD = 0.5
 """An alert's metric shows a symptom once it has moved this share of the way from its usual value to the threshold."""
-_WHOLE = {"ratio": 1.0, "percent": 100.0}
-_MIN_FAILING_SHARE, _TIMES_USUAL, _SHARE_OF_PEAK = 0.05, 3.0, 0.1
-"""Errors are a symptom once their share reaches this minimum, and these multiples of its usual and highest value."""
+_FULL_SCALE_BY_UNIT = {"ratio": 1.0, "percent": 100.0}
+_MIN_FAILING_SHARE = 0.05
+"""Errors are a symptom once this share of the requests fails. Fewer could be routine, and must not clear a change."""
+_MIN_TIMES_USUAL = 3.0
+"""The share must also be this many times its usual value, because some services always have many errors."""
+_MIN_SHARE_OF_PEAK = 0.1
+"""It must also reach this share of its peak, so that a small earlier problem does not date a large one."""
+_USUAL_QUANTILE = 0.9
+"""The quantile of the first half of a series that is its usual value. It is high, so that it covers routine bursts."""
+_MIN_FAILING_SECONDS = 60.0
+"""A shorter period of errors may be a blip."""
 _MIN_SAMPLES = 10
+"""A shorter series does not show what is usual."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +53,7 @@ class FirstSymptoms:
     Attributes:
         alerts: The symptom behind each alert, which usually begins minutes before the alert fires.
         errors: The periods in which a service's own requests failed, with or without an alert.
+        callees: The services that each service calls.
     """
 
     alerts: Sequence[SymptomSpan] = ()
@@ -52,7 +63,7 @@ class FirstSymptoms:
     def before(self, at: float, services: Collection[ServiceName]) -> float | None:
         """Return when the problem around some services began, if that was clearly before `at`. Otherwise None."""
         alerts = [each for each in self.alerts if self._is_connected(each.service, services)] or self.alerts
-        errors = [each for each in self.errors if each.service in services and at <= each.end + _LINGERS_SECONDS]
+        errors = [each for each in self.errors if each.service in services and at <= each.end + _RESPONSE_SECONDS]
         first = min((each.start for each in (*alerts, *errors)), default=math.inf)
         return first if is_clearly_after(at, first) else None
 
@@ -64,8 +75,8 @@ class FirstSymptoms:
     def _is_connected(self, alerting: ServiceName | None, services: Collection[ServiceName]) -> bool:
         if alerting is None or alerting in services:
             return True
-        needed = reached_from(alerting, self.callees)
-        return any(name in needed or alerting in reached_from(name, self.callees) for name in services)
+        dependencies = reached_from(alerting, self.callees)
+        return any(name in dependencies or alerting in reached_from(name, self.callees) for name in services)
 
 
 def is_clearly_after(at: float, symptom: float) -> bool:
@@ -73,10 +84,10 @@ def is_clearly_after(at: float, symptom: float) -> bool:
     return at > symptom + _SLACK_SECONDS
 
 
-def alert_spans(alerts: Iterable[AlertSignal], observations: Observations) -> list[SymptomSpan]:
+def alert_spans(alerts: Iterable[AlertSignal], telemetry: Observations) -> list[SymptomSpan]:
     """Return the symptoms behind the present wave of alerts."""
-    earliest = observations.onset_hint.timestamp() - _SAME_WAVE_SECONDS
-    return [SymptomSpan(each.service, _symptom_of(each)) for each in alerts if each.fired_at.timestamp() >= earliest]
+    earliest = telemetry.onset_hint.timestamp() - _SAME_WAVE_SECONDS
+    return [SymptomSpan(each.service, _symptom_start(each)) for each in alerts if each.fired_at.timestamp() >= earliest]
 
 
 def error_spans(metrics: Iterable[MetricSeries]) -> list[SymptomSpan]:
@@ -84,36 +95,46 @@ def error_spans(metrics: Iterable[MetricSeries]) -> list[SymptomSpan]:
 
     The anomaly detector is no help here, because it ignores a short period that a responder has already ended.
     """
-    shares = (each for each in metrics if each.unit in _WHOLE and meaning_of(each.metric, each.unit).kind == "errors")
-    return [span for series in shares for span in _failing(series)]
+    return [span for series in metrics if _is_error_ratio(series) for span in _failing_spans(series)]
 
 
-def _failing(series: MetricSeries) -> Iterator[SymptomSpan]:
+def _is_error_ratio(series: MetricSeries) -> bool:
+    return series.unit in _FULL_SCALE_BY_UNIT and meaning_of(series.metric, series.unit).kind == "errors"
+
+
+def _failing_spans(series: MetricSeries) -> Iterator[SymptomSpan]:
     times, values = clean(series.timestamps, series.values)
     if values.size < _MIN_SAMPLES:
         return
-    usual = float(np.quantile(values[: values.size // 2], 0.9))
-    level = max(_MIN_FAILING_SHARE * _WHOLE[series.unit], _TIMES_USUAL * usual, _SHARE_OF_PEAK * float(values.max()))
-    edges = np.flatnonzero(np.diff(np.concatenate(([False], values >= level, [False]))))
-    for first, end in edges.reshape(-1, 2):
-        if times[end - 1] - times[first] >= _MINUTE_SECONDS:  # one sample may be a blip
-            yield SymptomSpan(series.service, _latest_start(times, first), float(times[end - 1]))
+    usual = float(np.quantile(values[: values.size // 2], _USUAL_QUANTILE))
+    threshold = max(
+        _MIN_FAILING_SHARE * _FULL_SCALE_BY_UNIT[series.unit],
+        _MIN_TIMES_USUAL * usual,
+        _MIN_SHARE_OF_PEAK * float(values.max()),
+    )
+    for first, end in true_ranges(values >= threshold):
+        if times[end - 1] - times[first] >= _MIN_FAILING_SECONDS:
+            yield SymptomSpan(series.service, start=_latest_start(times, first), end=float(times[end - 1]))
 
 
-def _symptom_of(alert: AlertSignal) -> float:
+def _symptom_start(alert: AlertSignal) -> float:
     """Return when an alert's metric began to move towards its threshold or, if that is unknown, when it fired."""
     fired = alert.fired_at.timestamp()
     if alert.series is None or alert.threshold is None or alert.direction is None:
         return fired
     times, values = clean(alert.series.timestamps, alert.series.values)
-    sign = 1.0 if alert.direction == "above" else -1.0
-    values, threshold = sign * values[times <= fired], sign * alert.threshold
-    beyond = np.flatnonzero(values >= threshold)
-    if not beyond.size:
+    sign = 1 if alert.direction == "above" else -1  # With this sign, higher is always worse.
+    values = sign * values[times <= fired]
+    threshold = sign * alert.threshold
+    breaches = np.flatnonzero(values >= threshold)
+    if not breaches.size:
         return fired
     usual = min(float(np.median(values)), threshold)
-    normal = np.flatnonzero(values[: beyond[-1]] < usual + _WAY_TO_THRESHOLD * (threshold - usual))
-    return min(fired, _latest_start(times, int(normal[-1]) + 1)) if normal.size else fired
+    symptom_level = usual + _MIN_SHARE_TO_THRESHOLD * (threshold - usual)
+    normal_samples = np.flatnonzero(values[: breaches[-1]] < symptom_level)
+    if not normal_samples.size:
+        return fired
+    return min(fired, _latest_start(times, int(normal_samples[-1]) + 1))
 
 
 def _latest_start(times: FloatArray, index: int) -> float:

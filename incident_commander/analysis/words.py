@@ -5,7 +5,10 @@ from ..domain.texts.secret_patterns import redacted
 from ..domain.texts.wording import metric_of, quantity
 from .anomalies.deviations import Deviation
 
-_LONGEST = 1e12
+_MAX_PLAIN_NUMBER = 1e12
+"""Larger numbers are easier to read with an exponent than with all their digits."""
+_MAX_EXACT_FACTOR = 100
+"""A larger factor mostly shows that the usual value was close to zero, so its digits mean nothing."""
 
 
 def amount(value: float, unit: str) -> str:
@@ -30,19 +33,23 @@ def amount(value: float, unit: str) -> str:
 def _figures(value: float, figures: int) -> str:
     """Format a number with `figures` significant digits, for example as `12,300` rather than `1.23e+04`."""
     rounded = float(f"{value:.{figures}g}")
-    return f"{rounded:,.0f}" if 10.0**figures <= abs(rounded) < _LONGEST else f"{rounded:.{figures}g}"
+    if 10**figures <= abs(rounded) < _MAX_PLAIN_NUMBER:
+        return f"{rounded:,.0f}"
+    return f"{rounded:.{figures}g}"
 
 
 def multiple(factor: float) -> str:
     """Format a growth factor, for example as `4.4`. Factors above 100 are shown as `over 100`."""
-    return "over 100" if factor > 100.0 else f"{factor:.2g}"
+    return f"over {_MAX_EXACT_FACTOR}" if factor > _MAX_EXACT_FACTOR else f"{factor:.2g}"
 
 
-def quoted(line: str, most: int | None = None) -> str:
-    """Quote a log message on a single line, redact secrets and personal data, and truncate it to `most` characters."""
+def quoted(line: str, max_length: int | None = None) -> str:
+    """Quote a log message on a single line, without secrets and personal data, and truncate it if it is too long."""
     printable = "".join(letter if letter.isprintable() else " " for letter in redacted(line))
-    shown = " ".join(printable.split()).removesuffix(".")
-    return f'"{shown}"' if most is None or len(shown) <= most else f'"{shown[:most]}…"'
+    text = " ".join(printable.split()).removesuffix(".")
+    if max_length is not None and len(text) > max_length:
+        return f'"{text[:max_length]}…"'
+    return f'"{text}"'
 
 
 def sentence(deviation: Deviation) -> str:
@@ -50,10 +57,13 @@ def sentence(deviation: Deviation) -> str:
 
     For example: `Error ratio of orders began to rise at 09:31:20 UTC, from 1% to a peak of 48%.`
     """
-    series, excursion = deviation.series, deviation.excursion
-    subject, began = metric_of(series.metric, series.service), f"{from_epoch(deviation.onset):%H:%M:%S} UTC"
-    usual, extreme = amount(excursion.baseline, series.unit), amount(excursion.extreme, series.unit)
-    since = "" if excursion.ongoing else f" It has since returned to {amount(excursion.latest, series.unit)}."
+    series = deviation.series
+    excursion = deviation.excursion
+    subject = metric_of(series.metric, series.service)
+    began = f"{from_epoch(deviation.onset):%H:%M:%S} UTC"
+    usual = amount(excursion.baseline, series.unit)
+    extreme = amount(excursion.extreme, series.unit)
+    recovery = "" if excursion.ongoing else f" It has since returned to {amount(excursion.latest, series.unit)}."
     if excursion.direction == "up":
-        return f"{subject} began to rise at {began}, from {usual} to a peak of {extreme}.{since}"
-    return f"{subject} began to fall at {began}, from {usual} to a low of {extreme}.{since}"
+        return f"{subject} began to rise at {began}, from {usual} to a peak of {extreme}.{recovery}"
+    return f"{subject} began to fall at {began}, from {usual} to a low of {extreme}.{recovery}"

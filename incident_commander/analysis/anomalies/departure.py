@@ -15,14 +15,20 @@ import numpy as np
 
 from ...domain.telemetry import FloatArray
 
-_SHARE = 0.25
-"""The share of a window's samples that must be extreme for the window to be abnormal. At least two samples are
-required.
-"""
 QUIET = 0.25
 """The quantile of a window's samples that is used as the window's low ("quiet") level."""
-_LONGEST_SLIDE = 4_000_000
-"""The maximum total number of samples in the sliding windows. Above it, only every n-th window is examined."""
+_MIN_EXTREME_SHARE = 0.25
+"""The share of a window's samples that must be extreme. A lower share would notice problems sooner, but also blips."""
+_MIN_EXTREME_SAMPLES = 2
+"""One extreme sample is never enough, unless the window has no other."""
+_MAX_SLIDING_SAMPLES = 4_000_000
+"""The limit on the samples in all sliding windows, which bounds memory. Above it, only every n-th window is used."""
+_MIN_AUTOCORRELATION_SAMPLES = 10
+"""The number of samples needed for each lag whose autocorrelation is estimated."""
+_CLIPPING_QUANTILES = (0.05, 0.95)
+"""Samples are clipped to these quantiles, so that a few spikes do not decide the autocorrelation."""
+_ROUNDING_ERROR = 1e-9
+"""Subtracted before rounding up, so that a whole number stays the same."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,38 +60,43 @@ def departure_of(reference: FloatArray, window: FloatArray) -> Departure:
     Returns:
         The probabilities, which are all 1 if either array has no finite sample.
     """
-    usual, now = reference[np.isfinite(reference)], window[np.isfinite(window)]
-    if usual.size == 0 or now.size == 0:
-        return Departure(1.0, 1.0, 1.0, 1.0)
-    inflation = _variance_inflation(usual)
-    tails = _row_tails(usual, now, usual.size)
-    level = _share_tail(tails, inflation)
-    blip = _binomial_tail(1, now.size, float(tails.min()))
-    if usual.size < 2 * now.size:
-        return Departure(level, 1.0, level, blip)
-    stride = 1 + usual.size * now.size // _LONGEST_SLIDE
-    slid = np.lib.stride_tricks.sliding_window_view(usual, now.size)[::stride]
-    rises = (slid - np.quantile(slid, QUIET, axis=1, keepdims=True)).ravel()
-    rise = _share_tail(_row_tails(rises, now - np.quantile(now, QUIET), usual.size), inflation)
-    return Departure(level, rise, min(1.0, 2.0 * min(level, rise)), blip)
+    reference = reference[np.isfinite(reference)]
+    window = window[np.isfinite(window)]
+    if reference.size == 0 or window.size == 0:
+        return Departure(level=1.0, rise=1.0, probability=1.0, blip=1.0)
+    inflation = _variance_inflation(reference)
+    tails = _sample_tails(reference, window, n_independent=reference.size)
+    level = _window_tail(tails, inflation)
+    blip = _binomial_tail(1, window.size, float(tails.min()))
+    if reference.size < 2 * window.size:
+        return Departure(level=level, rise=1.0, probability=level, blip=blip)
+    rise = _window_tail(_rise_tails(reference, window), inflation)
+    return Departure(level=level, rise=rise, probability=min(1.0, 2 * min(level, rise)), blip=blip)
 
 
-def _row_tails(usual: FloatArray, now: FloatArray, n_rows: int) -> FloatArray:
-    """Return, for each sample in `now`, the probability that a normal sample is at least as high.
-
-    `n_rows` is the number of independent samples in `usual`.
-    """
-    reached = usual.size - np.searchsorted(np.sort(usual), now, side="left")
-    return np.asarray((1.0 + reached * (n_rows / usual.size)) / (1.0 + n_rows), dtype=np.float64)
+def _sample_tails(reference: FloatArray, window: FloatArray, *, n_independent: int) -> FloatArray:
+    """Return, for each sample of the window, the probability that a normal sample is at least as high."""
+    n_as_high = reference.size - np.searchsorted(np.sort(reference), window, side="left")
+    return np.asarray((1 + n_as_high * (n_independent / reference.size)) / (1 + n_independent), dtype=np.float64)
 
 
-def _share_tail(tails: FloatArray, inflation: float) -> float:
-    """Return the probability that `_SHARE` of the samples are this extreme by chance, corrected for autocorrelation."""
-    n_rows = tails.size
-    n_far = max(min(2, n_rows), int(np.ceil(_SHARE * n_rows)))
-    each = float(np.sort(tails)[n_far - 1])
-    worth = max(1.0, min(inflation, n_far / 2))
-    return _binomial_tail(max(1, round(n_far / worth)), int(np.ceil(n_rows / worth - 1e-9)), each)
+def _rise_tails(reference: FloatArray, window: FloatArray) -> FloatArray:
+    """Return, for each sample, the probability that a normal sample rises as far above its window's low level."""
+    stride = 1 + reference.size * window.size // _MAX_SLIDING_SAMPLES
+    normal_windows = np.lib.stride_tricks.sliding_window_view(reference, window.size)[::stride]
+    normal_rises = (normal_windows - np.quantile(normal_windows, QUIET, axis=1, keepdims=True)).ravel()
+    return _sample_tails(normal_rises, window - np.quantile(window, QUIET), n_independent=reference.size)
+
+
+def _window_tail(tails: FloatArray, inflation: float) -> float:
+    """Return the probability that enough of the samples are this extreme by chance, corrected for autocorrelation."""
+    n_extreme = max(min(_MIN_EXTREME_SAMPLES, tails.size), int(np.ceil(_MIN_EXTREME_SHARE * tails.size)))
+    samples_per_trial = max(1.0, min(inflation, n_extreme / _MIN_EXTREME_SAMPLES))
+    return _binomial_tail(
+        at_least=max(1, round(n_extreme / samples_per_trial)),
+        n=int(np.ceil(tails.size / samples_per_trial - _ROUNDING_ERROR)),
+        probability=float(np.sort(tails)[n_extreme - 1]),
+    )
 
 
 def _binomial_tail(at_least: int, n: int, probability: float) -> float:
@@ -95,26 +106,27 @@ def _binomial_tail(at_least: int, n: int, probability: float) -> float:
         return 1.0
     k = np.arange(n + 1, dtype=np.float64)
     log_factorial = np.concatenate(([0.0], np.cumsum(np.log(np.arange(1, n + 1, dtype=np.float64)))))
-    choose = log_factorial[n] - log_factorial - log_factorial[::-1]
-    terms = choose + k * np.log(probability) + (n - k) * np.log1p(-probability)
-    return float(min(1.0, np.exp(terms[at_least:]).sum()))
+    log_choose = log_factorial[n] - log_factorial - log_factorial[::-1]
+    log_terms = log_choose + k * np.log(probability) + (n - k) * np.log1p(-probability)
+    return float(min(1.0, np.exp(log_terms[at_least:]).sum()))
 
 
-def _variance_inflation(usual: FloatArray) -> float:
+def _variance_inflation(reference: FloatArray) -> float:
     """Return how many correlated samples carry as much information as one independent sample.
 
     The result is 1 plus twice the sum of the significant autocorrelations.
     """
-    low, high = np.quantile(usual, (0.05, 0.95))
-    centred = np.clip(usual, low, high)
+    low, high = np.quantile(reference, _CLIPPING_QUANTILES)
+    centred = np.clip(reference, low, high)
     centred = centred - centred.mean()
     variance = float(np.mean(centred**2))
-    if variance <= 0.0 or usual.size < 10:
+    if variance <= 0.0 or reference.size < _MIN_AUTOCORRELATION_SAMPLES:
         return 1.0
-    total = 1.0
-    for lag in range(1, usual.size // 10 + 1):
+    min_significant = 2 / np.sqrt(reference.size)  # This is two standard errors.
+    inflation = 1.0
+    for lag in range(1, reference.size // _MIN_AUTOCORRELATION_SAMPLES + 1):
         correlation = float(np.mean(centred[:-lag] * centred[lag:])) / variance
-        if correlation <= 2.0 / np.sqrt(usual.size):
+        if correlation <= min_significant:
             break
-        total += 2.0 * correlation
-    return total
+        inflation += 2 * correlation
+    return inflation

@@ -1,79 +1,44 @@
 """Detects when and how far a series left its normal range within one window.
 
-The `screening` module computes the baselines of many series at once and selects those that may be abnormal. This module
-then finds excursions, which are runs of points that lie several robust deviations from the baseline. An excursion's
-onset is the maximum-likelihood change point of a one-sided CUSUM (Page 1954; Hinkley 1971), searched backwards from the
-run's first point.
+There are three steps. `screening` computes the baselines of many series at once and selects those that may be abnormal.
+`excursions` finds the abnormal period of each, and `materiality` judges how much the change matters.
 """
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from typing import Literal
 
 import numpy as np
 
 from ...domain.findings import Anomaly
 from ...domain.telemetry import FloatArray, MetricSeries, Observations, from_epoch
-from ..meaning.metric_kinds import Meaning, MetricKind, meaning_of, milliseconds, words_in
-from .screening import HUGE, SMOOTHING, THRESHOLD, Courses, courses, median, smoothing
+from ..meaning.metric_kinds import Meaning, meaning_of, words_in
+from .excursions import Excursion, main_excursion
+from .materiality import materiality, noise_floor
+from .medians import SMOOTHING_POINTS
+from .screening import MAX_VALUE, screen, smoothing_width
 
-SEEN = 0.15
-"""The minimum score of a deviation. Deviations with a lower score are ignored."""
-MINIMUM_POINTS = 12
+MIN_SCORE = 0.15
+"""Deviations with a lower score are ignored. A lower limit would let ordinary fluctuations in as evidence."""
+_MIN_POINTS = 12
 """The minimum number of points needed to distinguish an excursion from the baseline."""
-_YEAR_1, _YEAR_10000 = -62135596800.0, 253402300800.0
-"""The years 1 and 10000 in seconds since the epoch: the range of `datetime`."""
-_SLACK = 1.0
-_BACK = 1.0
-"""A series has returned to normal when it is within this many robust deviations of its baseline."""
-_ONGOING_SECONDS = 120.0
-_RECENT_QUANTILE = 0.65
-"""The quantile of recent samples that decides whether a problem is ongoing.
-
-It is above the median, so that a problem counts as ongoing even if only every second sample shows it.
-"""
-_FULL_MARKS: dict[MetricKind, float] = {
-    "errors": 0.05,
-    "availability": 0.05,
-    "cache": 0.05,
-    "refusals": 0.05,
-    "clients": 0.1,
-}
-_LEAST_IO_MS = 3.0
-"""A disk latency below this many milliseconds is normal for any volume."""
-_LEAST_DENIALS = 0.5
-"""Fewer denied calls per second than this are considered normal."""
-_AT_ONCE = 256
-"""The number of series screened in one batch, chosen to fit in the CPU cache."""
-
-
-@dataclass(frozen=True, slots=True)
-class Excursion:
-    """A period in which a series was far from its baseline.
-
-    Attributes:
-        score: How unusual the excursion is, in [0, 1], regardless of the series' scale and offset. About eight robust
-            deviations give 0.5.
-        deviations: The largest smoothed distance from the baseline, in robust deviations, capped at 50.
-        start: The index of the onset in the cleaned series.
-        end: The index after the last abnormal point.
-        baseline: The usual value, in the series' unit.
-        spread: One robust deviation, in the series' unit.
-        extreme: The most extreme smoothed value.
-        latest: The median of the most recent points.
-    """
-
-    score: float
-    deviations: float
-    direction: Literal["up", "down"]
-    start: int
-    end: int
-    baseline: float
-    spread: float
-    extreme: float
-    latest: float
-    ongoing: bool
+_MIN_EXCURSION_POINTS = 3
+"""A shorter run of abnormal points is a blip."""
+_MIN_SPARSE_EXCURSION_POINTS = 2
+"""The same limit for samples that are too far apart to be smoothed, where a third one would take too long."""
+_BATCH_SIZE = 256
+"""The number of series screened at once, chosen to fit in the CPU cache."""
+_MIN_TIMESTAMP = -62135596800.0
+"""The start of the year 1 in seconds since the epoch, where the range of `datetime` begins."""
+_MAX_TIMESTAMP = 253402300800.0
+"""The start of the year 10000, where that range ends."""
+_HARMLESS_POOL_SHARE = 0.5
+"""More connections do not matter while their pool is at most this full."""
+_POOL_SHARE_RAMP = 0.35
+"""They count in full once the pool is this much fuller, because short peaks then exhaust it."""
+_MIN_STEM_LETTERS = 4
+"""Shorter words, such as `db` and `max`, occur in the names of unrelated metrics."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +86,7 @@ class Deviation:
         return None if self.capacity is None else self.excursion.extreme / self.capacity
 
     def anomaly(self) -> Anomaly:
+        """Return the deviation in the form that is stored and shown."""
         return Anomaly(
             service=self.series.service,
             metric=self.series.metric,
@@ -134,37 +100,15 @@ class Deviation:
         )
 
 
-def clean(timestamps: FloatArray, values: FloatArray) -> tuple[FloatArray, FloatArray]:
-    """Return the finite points sorted by time, keeping only the last point for each timestamp.
-
-    Points with a timestamp outside the years 1 to 9999 are dropped. Clean arrays are not copied.
-    """
-    n_points = min(timestamps.size, values.size)
-    times = np.asarray(timestamps[:n_points], dtype=np.float64)
-    points = np.asarray(values[:n_points], dtype=np.float64)
-    ascending = n_points and times[0] >= _YEAR_1 and times[-1] < _YEAR_10000 and (times[1:] > times[:-1]).all()
-    if ascending and np.abs(points).max() < HUGE:
-        return times, points
-    dated = (times >= _YEAR_1) & (times < _YEAR_10000)
-    finite = dated & np.isfinite(points) & (np.abs(points) < HUGE)
-    times, points = times[finite], points[finite]
-    if times.size > 1 and not bool(np.all(np.diff(times) > 0)):
-        order = np.argsort(times, kind="stable")
-        times, points = times[order], points[order]
-        last_of_its_time = np.append(np.diff(times) > 0, True)
-        times, points = times[last_of_its_time], points[last_of_its_time]
-    return times, points
-
-
-def deviations_seen(observations: Observations, until: float | None = None) -> tuple[Deviation, ...]:
-    """Return the significant deviations in the observations, most important first.
+def deviations_seen(telemetry: Observations, until: float | None = None) -> tuple[Deviation, ...]:
+    """Return the significant deviations in the telemetry, most important first.
 
     Args:
         until: An end time to use instead of the window's end, in seconds since the epoch.
     """
-    end = observations.window.end.timestamp() if until is None else until
-    found = deviations_in(observations.metrics, end, observations.onset_hint.timestamp())
-    return tuple(deviation for deviation in found if deviation.score >= SEEN)
+    end = telemetry.window.end.timestamp() if until is None else until
+    deviations = deviations_in(telemetry.metrics, end, telemetry.onset_hint.timestamp())
+    return tuple(deviation for deviation in deviations if deviation.score >= MIN_SCORE)
 
 
 @lru_cache(maxsize=2)
@@ -180,45 +124,15 @@ def deviations_in(
         until: The end of the observed window, in seconds since the epoch.
         alerted: The start of the first alert, in seconds since the epoch.
     """
-    by_service: dict[str, list[MetricSeries]] = {}
+    by_service: defaultdict[str, list[MetricSeries]] = defaultdict(list)
     for series in metrics:
-        by_service.setdefault(series.service, []).append(series)
-    found = tuple(
-        replace(each, effect=each.effect * _fullness_of_pool(each, by_service[each.series.service]))
-        if _counts_connections(each)
-        else each
-        for each in _deviations(metrics, until, alerted)
-    )
-    return tuple(sorted(found, key=lambda d: (-d.score, d.onset, d.series.service, d.series.metric)))
-
-
-def _counts_connections(deviation: Deviation) -> bool:
-    meaning = deviation.meaning
-    return meaning.kind == "saturation" and meaning.resource == "pool" and deviation.capacity is None
-
-
-def _fullness_of_pool(deviation: Deviation, own: Sequence[MetricSeries]) -> float:
-    """Score how full a pool has recently been, given the deviation of its connection count.
-
-    The score is 0 if the pool was at most half full. It is 1 if no metric measures the pool's utilisation.
-    """
-    counted = _stems(deviation.series.metric)
-    full: list[float] = []
-    for series in own:
-        if not counted & _stems(series.metric):
-            continue
-        meaning = meaning_of(series.metric, series.unit)
-        _, values = clean(series.timestamps, series.values)
-        if meaning.kind == "saturation" and meaning.resource == "pool" and meaning.share and values.size:
-            lately = float(values[-max(SMOOTHING, values.size // 4) :].max())
-            share = lately / (meaning.capacity(series.unit, float(values.max())) or 1.0)
-            full.append(float(np.clip((share - 0.5) / 0.35, 0.0, 1.0)))
-    return max(full, default=1.0)
-
-
-def _stems(metric: str) -> frozenset[str]:
-    """Return the words of a metric's name that have more than three letters, with any plural `s` removed."""
-    return frozenset(word.rstrip("s") for word in words_in(metric) if len(word) > 3)
+        by_service[series.service].append(series)
+    deviations = [
+        _weighted_by_pool_usage(deviation, by_service[deviation.series.service])
+        for deviation in _detect(metrics, until=until, alerted=alerted)
+    ]
+    deviations.sort(key=lambda each: (-each.score, each.onset, each.series.service, each.series.metric))
+    return tuple(deviations)
 
 
 def deviation_of_each(metrics: Sequence[MetricSeries], until: float | None = None) -> tuple[Deviation | None, ...]:
@@ -228,12 +142,41 @@ def deviation_of_each(metrics: Sequence[MetricSeries], until: float | None = Non
         until: The end of the observed window, in seconds since the epoch. A deviation is not ongoing if its series
             stopped reporting well before this time.
     """
-    found = {deviation.series: deviation for deviation in _deviations(metrics, until)}
-    return tuple(found.get(series) for series in metrics)
+    by_series = {deviation.series: deviation for deviation in _detect(metrics, until=until, alerted=None)}
+    return tuple(by_series.get(series) for series in metrics)
+
+
+def clean(timestamps: FloatArray, values: FloatArray) -> tuple[FloatArray, FloatArray]:
+    """Return the finite points sorted by time, keeping only the last point for each timestamp.
+
+    Points with a timestamp outside the years 1 to 9999 are dropped. Clean arrays are not copied.
+    """
+    n_points = min(timestamps.size, values.size)
+    times = np.asarray(timestamps[:n_points], dtype=np.float64)
+    points = np.asarray(values[:n_points], dtype=np.float64)
+    if n_points and _is_clean(times, points):
+        return times, points
+    is_valid = (times >= _MIN_TIMESTAMP) & (times < _MAX_TIMESTAMP) & (np.abs(points) < MAX_VALUE)
+    times, points = times[is_valid], points[is_valid]
+    if _is_ascending(times):
+        return times, points
+    order = np.argsort(times, kind="stable")
+    times, points = times[order], points[order]
+    is_last_of_its_time = np.append(np.diff(times) > 0, True)
+    return times[is_last_of_its_time], points[is_last_of_its_time]
+
+
+def _is_clean(times: FloatArray, values: FloatArray) -> bool:
+    is_in_range = times[0] >= _MIN_TIMESTAMP and times[-1] < _MAX_TIMESTAMP
+    return bool(is_in_range and _is_ascending(times) and np.abs(values).max() < MAX_VALUE)
+
+
+def _is_ascending(times: FloatArray) -> bool:
+    return bool((times[1:] > times[:-1]).all())
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Prepared:
+class _CleanSeries:
     """A cleaned series that is long enough to analyse, with the meaning of its metric."""
 
     series: MetricSeries
@@ -242,156 +185,96 @@ class _Prepared:
     meaning: Meaning
     capacity: float | None
 
+    def deviation(self, excursion: Excursion) -> Deviation:
+        effect = materiality(
+            self.meaning,
+            capacity=self.capacity,
+            baseline=excursion.baseline,
+            observed=excursion.extreme,
+            unit=self.series.unit,
+        )
+        return Deviation(
+            series=self.series,
+            meaning=self.meaning,
+            excursion=excursion,
+            effect=effect,
+            harmful=self.meaning.harm in ("either", excursion.direction),
+            capacity=self.capacity,
+            onset=float(self.times[excursion.start]),
+            ended=None if excursion.ongoing else float(self.times[excursion.end - 1]),
+        )
 
-def _deviations(
-    metrics: Iterable[MetricSeries], until: float | None, alerted: float | None = None
-) -> Iterator[Deviation]:
-    """Yield the deviations of the series, screening series of equal length in batches."""
-    by_shape: dict[tuple[int, int], list[_Prepared]] = {}
+
+def _detect(metrics: Iterable[MetricSeries], *, until: float | None, alerted: float | None) -> Iterator[Deviation]:
+    for batch, width in _batches(metrics):
+        screening = screen(
+            timestamps=np.stack([each.times for each in batch]),
+            values=np.stack([each.values for each in batch]),
+            floors=np.array([noise_floor(each.meaning, each.capacity) for each in batch]),
+            gauges=np.array([each.meaning.kind not in ("traffic", "latency") for each in batch]),
+            alerted=alerted,
+            width=width,
+        )
+        min_points = _MIN_EXCURSION_POINTS if width > 1 else _MIN_SPARSE_EXCURSION_POINTS
+        for row in np.flatnonzero(screening.is_abnormal).tolist():
+            series = batch[row]
+            excursion = main_excursion(
+                series.times, series.values, screening, row=row, until=until, min_points=min_points
+            )
+            if excursion is not None:
+                yield series.deviation(excursion)
+
+
+def _batches(metrics: Iterable[MetricSeries]) -> Iterator[tuple[list[_CleanSeries], int]]:
+    """Group the series that can be screened as one matrix. Yield each batch with the width of its running median."""
+    batches: defaultdict[tuple[int, int], list[_CleanSeries]] = defaultdict(list)
     for series in metrics:
         times, values = clean(series.timestamps, series.values)
-        if values.size >= MINIMUM_POINTS:
-            meaning = meaning_of(series.metric, series.unit)
-            capacity = meaning.capacity(series.unit, float(values.max()))
-            width = smoothing(float(times[-1] - times[0]) / (times.size - 1))
-            batch = by_shape.setdefault((values.size, width), [])
-            batch.append(_Prepared(series, times, values, meaning, capacity))
-            if len(batch) == _AT_ONCE:
-                yield from _screened(batch, until, alerted, width)
-                batch.clear()
-    for (_, width), batch in by_shape.items():
+        if values.size < _MIN_POINTS:
+            continue
+        meaning = meaning_of(series.metric, series.unit)
+        capacity = meaning.capacity(series.unit, float(values.max()))
+        width = smoothing_width(float(times[-1] - times[0]) / (times.size - 1))
+        shape = (values.size, width)
+        batches[shape].append(_CleanSeries(series, times, values, meaning, capacity))
+        if len(batches[shape]) == _BATCH_SIZE:
+            yield batches[shape], width
+            batches[shape] = []
+    for (_, width), batch in batches.items():
         if batch:
-            yield from _screened(batch, until, alerted, width)
+            yield batch, width
 
 
-def _screened(
-    batch: Sequence[_Prepared], until: float | None, alerted: float | None, width: int
-) -> Iterator[Deviation]:
-    course = courses(
-        np.stack([each.times for each in batch]),
-        np.stack([each.values for each in batch]),
-        np.array([_noise_floor(each.meaning, each.capacity) for each in batch]),
-        np.array([each.meaning.kind not in ("traffic", "latency") for each in batch]),
-        alerted,
-        width,
-    )
-    for row in np.flatnonzero(course.left).tolist():
-        of = batch[row]
-        excursion = _excursion(of.times, of.values, course, row, until, 3 if width > 1 else 2)
-        if excursion is not None:
-            yield Deviation(
-                series=of.series,
-                meaning=of.meaning,
-                excursion=excursion,
-                effect=materiality(of.meaning, of.capacity, excursion.baseline, excursion.extreme, of.series.unit),
-                harmful=of.meaning.harm in ("either", excursion.direction),
-                capacity=of.capacity,
-                onset=float(of.times[excursion.start]),
-                ended=None if excursion.ongoing else float(of.times[excursion.end - 1]),
-            )
+def _weighted_by_pool_usage(deviation: Deviation, service_metrics: Sequence[MetricSeries]) -> Deviation:
+    """Reduce the effect of a change in a number of connections if another metric shows that their pool has room."""
+    counts_connections = _is_pool_usage(deviation.meaning) and deviation.capacity is None
+    if not counts_connections:
+        return deviation
+    stems = _stems(deviation.series.metric)
+    related = (series for series in service_metrics if stems & _stems(series.metric))
+    shares = [share for share in map(_recent_pool_share, related) if share is not None]
+    if not shares:
+        return deviation
+    weight = float(np.clip((max(shares) - _HARMLESS_POOL_SHARE) / _POOL_SHARE_RAMP, 0, 1))
+    return replace(deviation, effect=deviation.effect * weight)
 
 
-def _excursion(
-    timestamps: FloatArray, values: FloatArray, course: Courses, row: int, until: float | None, least: int
-) -> Excursion | None:
-    """Return the excursion in one row of the screened batch, or None if none lasted for `least` points."""
-    n_points = values.size
-    smooth, distance = course.smooth[row], course.distance[row]
-    step = median(np.diff(timestamps))
-    n_recent = int(min(max(2 * least - 1, _ONGOING_SECONDS / step if step > 0 else 0), n_points // 4))
-    silent = until is not None and until - timestamps[-1] > max(5 * step, _ONGOING_SECONDS)
-
-    found: list[tuple[bool, float, Excursion]] = []
-    sides: tuple[tuple[FloatArray, Literal["up", "down"]], ...] = ((distance, "up"), (-distance, "down"))
-    for toward, direction in sides:
-        before = 0  # end of an earlier excursion after which the series recovered: that was another problem
-        for first, last in _stretches(toward >= THRESHOLD, max(2 * least - 3, n_points // 40), least):
-            if before and median(toward[before:first]) >= _BACK:
-                before = 0
-            peak = float(toward[first:last].max())
-            recent = float(np.sort(toward[-n_recent:])[int(_RECENT_QUANTILE * n_recent)])
-            ongoing = last >= n_points - n_recent and recent >= max(3.0, 0.25 * peak) and not silent
-            stretch = smooth[first:last]
-            excursion = Excursion(
-                score=float(1.0 - np.exp(-(peak - 2.5) / 8.0)),
-                deviations=peak,
-                direction=direction,
-                start=before + _onset(toward[before:], first - before, peak),
-                end=last,
-                baseline=float(course.baseline[row]),
-                spread=float(course.spread[row]),
-                extreme=float(stretch.max() if direction == "up" else stretch.min()),
-                latest=median(values[-n_recent:]),
-                ongoing=ongoing,
-            )
-            found.append((ongoing, float(toward[first:last].sum()), excursion))
-            before = last
-    if not found:
+def _recent_pool_share(series: MetricSeries) -> float | None:
+    """Return a pool's peak utilisation in the last quarter of a series, or None if the series does not measure one."""
+    meaning = meaning_of(series.metric, series.unit)
+    if not (_is_pool_usage(meaning) and meaning.share):
         return None
-    return max(found, key=lambda entry: (entry[0], entry[1]))[2]
+    _, values = clean(series.timestamps, series.values)
+    if not values.size:
+        return None
+    recent_peak = float(values[-max(SMOOTHING_POINTS, values.size // 4) :].max())
+    return recent_peak / (meaning.capacity(series.unit, float(values.max())) or 1.0)
 
 
-def materiality(meaning: Meaning, capacity: float | None, baseline: float, observed: float, unit: str = "") -> float:
-    """Return how much a change from `baseline` to `observed` matters to an operator, in [0, 1].
-
-    A typical concern scores 0.5. The following changes score 1:
-
-    - Utilisation: three quarters of the remaining headroom.
-    - Ratios of errors, availability, cache hits or refusals: 5 percentage points.
-    - The share of unknown clients: 10 percentage points.
-    - Disk latency and denied calls: a factor of four, ignoring values that are small enough to be noise.
-    - Any other metric: a factor of two, above the smallest relevant amount.
-    """
-    moved = abs(observed - baseline)
-    if meaning.kind in _FULL_MARKS and capacity is not None:
-        return float(min(1.0, moved / (_FULL_MARKS[meaning.kind] * capacity)))
-    if meaning.kind in ("io", "denials"):
-        floor = _LEAST_DENIALS if meaning.kind == "denials" else _LEAST_IO_MS / (milliseconds(1.0, unit) or 1.0)
-        return float(np.clip(np.log(max(observed, floor) / max(baseline, floor)) / np.log(4.0), 0.0, 1.0))
-    if meaning.kind == "saturation" and capacity is not None:
-        room = max(capacity - baseline, 0.05 * capacity) if observed > baseline else max(baseline, 0.05 * capacity)
-        return float(min(1.0, moved / (0.75 * room)))
-    was, became = abs(baseline) + meaning.least, abs(observed) + meaning.least
-    if baseline * observed < 0 or not was or not became:
-        return 1.0
-    return float(min(1.0, abs(np.log(became / was)) / np.log(2.0)))
+def _is_pool_usage(meaning: Meaning) -> bool:
+    return meaning.kind == "saturation" and meaning.resource == "pool"
 
 
-def _noise_floor(meaning: Meaning, capacity: float | None) -> float:
-    """Return the minimum spread to assume for a metric that is a ratio.
-
-    This is 0.25 percentage points for error ratios and similar metrics, and 1 percentage point for other ratios.
-    """
-    if capacity is None:
-        return 0.0
-    return capacity * (
-        0.0025 if meaning.kind in ("errors", "availability", "refusals", "conversion", "clients") else 0.01
-    )
-
-
-def _stretches(
-    abnormal: np.ndarray[tuple[int, ...], np.dtype[np.bool_]], gap: int, least: int
-) -> list[tuple[int, int]]:
-    """Return the half-open ranges of abnormal points.
-
-    Ranges at most `gap` apart are merged, and those shorter than `least` are dropped.
-    """
-    edges = np.flatnonzero(np.diff(np.concatenate(([False], abnormal, [False])).astype(np.int8)))
-    joined: list[tuple[int, int]] = []
-    for first, last in zip(edges[::2].tolist(), edges[1::2].tolist(), strict=True):
-        if joined and first - joined[-1][1] <= gap:
-            joined[-1] = (joined[-1][0], last)
-        else:
-            joined.append((first, last))
-    return [(first, last) for first, last in joined if last - first >= least]
-
-
-def _onset(toward: FloatArray, first: int, peak: float) -> int:
-    """Return the index at which an excursion began: the point at or before `first` that maximises the CUSUM.
-
-    The CUSUM's slack parameter grows with the size of the excursion, so that a small drift before a large excursion is
-    not mistaken for its start.
-    """
-    slack = float(np.clip(peak / 12.0, _SLACK, THRESHOLD))
-    behind = np.cumsum(np.clip(toward[: first + 1] - slack, -3.0, 3.0)[::-1])
-    return int(first - int(np.argmax(behind)))
+def _stems(metric: str) -> frozenset[str]:
+    """Return the longer words of a metric's name, with any plural `s` removed."""
+    return frozenset(word.rstrip("s") for word in words_in(metric) if len(word) >= _MIN_STEM_LETTERS)

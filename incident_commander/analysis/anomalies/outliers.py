@@ -13,50 +13,74 @@ from ...domain.base import ServiceName
 from ...domain.telemetry import MetricSeries
 from ...domain.texts.wording import metric_of
 from ..clues import Clue
-from ..meaning.metric_kinds import meaning_of
+from ..meaning.metric_kinds import Meaning, meaning_of
 from ..words import amount
 from .deviations import clean
 
 _LATEST_SECONDS = 120.0
-_FEWEST, _MOST = 4, 900
-"""The minimum number of earlier samples required, and the maximum number of samples read."""
-_UNUSUAL = 4.0
-"""A value is an outlier if it is more than this many standard deviations from the mean."""
-_MUCH = 4.0
+"""The period at the end of a series that is tested. It holds one or two samples of most sources."""
+_MIN_EARLIER_SAMPLES = 4
+"""Fewer samples give no usable standard deviation."""
+_MAX_SAMPLES = 900
+"""Only this many of the newest samples are read, which bounds the time for each series."""
+_REFERENCE_SHARE = 0.8
+"""The share of the earlier samples that is taken as normal. The problem may have begun before the latest samples."""
+_NEGLIGIBLE_SHARE = 0.02
+"""If a metric has no known negligible amount, this share of its capacity or its value is used."""
+_NOISE_SHARE_OF_NEGLIGIBLE = 0.1
+"""This share of the negligible amount is added to the standard deviation, which is zero for a constant series."""
+_MIN_SIGMAS = 4.0
+"""A value is an outlier if it is more than this many standard deviations from the mean, which noise rarely is."""
+_FULL_FACTOR = 4.0
 """A change by this factor or more gets the full score."""
-_NAMED = 3
+_DEMAND_WEIGHT = 0.4
+"""Traffic changes with the callers' behaviour, so it says less about the service that receives it."""
+_MAX_SERVICES = 3
+"""An outlier is weak evidence, so only the clearest few are worth a reader's time."""
 
 
 def outliers(metrics: Iterable[MetricSeries], until: float) -> dict[ServiceName, Clue]:
     """For each of the three most abnormal services, return its strongest outlier in the two minutes before `until`."""
-    best: dict[ServiceName, Clue] = {}
+    strongest: dict[ServiceName, Clue] = {}
     for series in sorted(metrics, key=lambda series: (series.service, series.metric)):
         clue = _outlier(series, until)
-        if clue is not None and (series.service not in best or clue.strength > best[series.service].strength):
-            best[series.service] = clue
-    return dict(sorted(best.items(), key=lambda each: -each[1].strength)[:_NAMED])
+        if clue is None:
+            continue
+        if series.service not in strongest or clue.strength > strongest[series.service].strength:
+            strongest[series.service] = clue
+    ranked = sorted(strongest, key=lambda service: -strongest[service].strength)
+    return {service: strongest[service] for service in ranked[:_MAX_SERVICES]}
 
 
 def _outlier(series: MetricSeries, until: float) -> Clue | None:
-    times, values = clean(series.timestamps[-_MOST:], series.values[-_MOST:])
-    first = int(np.searchsorted(times, until - _LATEST_SECONDS, side="right"))
-    if not _FEWEST <= first < values.size:
+    times, values = clean(series.timestamps[-_MAX_SAMPLES:], series.values[-_MAX_SAMPLES:])
+    n_earlier = int(np.searchsorted(times, until - _LATEST_SECONDS, side="right"))
+    if not _MIN_EARLIER_SAMPLES <= n_earlier < values.size:
         return None
-    # The problem may have begun before the latest samples.
-    earlier = values[: max(_FEWEST, int(0.8 * first))]
+    reference = values[: max(_MIN_EARLIER_SAMPLES, int(_REFERENCE_SHARE * n_earlier))]
+    usual = float(reference.mean())
+    latest = float(np.median(values[n_earlier:]))
+
     meaning = meaning_of(series.metric, series.unit)
-    usual, latest = float(earlier.mean()), float(np.median(values[first:]))
-    least = meaning.least or 0.02 * (meaning.capacity(series.unit, float(values.max())) or max(abs(usual), abs(latest)))
-    if not least or meaning.harm not in ("either", "up" if latest > usual else "down"):
+    direction = "up" if latest > usual else "down"
+    if meaning.harm not in ("either", direction):
         return None
-    distance = abs(latest - usual) / (float(earlier.std()) + 0.1 * least)
-    if distance <= _UNUSUAL:
+    scale = meaning.capacity(series.unit, float(values.max())) or max(abs(usual), abs(latest))
+    negligible = meaning.least or _NEGLIGIBLE_SHARE * scale
+    if not negligible:
         return None
-    size = min(1.0, abs(math.log((abs(latest) + least) / (abs(usual) + least))) / math.log(_MUCH))
-    # Traffic changes with the callers' behaviour, so it says less about the service that receives it.
-    own = 0.4 if meaning.kind in ("traffic", "egress") or (meaning.harm == "either" and latest < usual) else 1.0
-    what = f"{metric_of(series.metric, series.service)} is {amount(latest, series.unit)}"
-    strength = own * size * (1.0 - math.sqrt(_UNUSUAL / distance))
-    return Clue(
-        "metrics", f"{what}, compared with the usual {amount(usual, series.unit)}.", strength, float(times[first])
-    )
+    sigmas = abs(latest - usual) / (float(reference.std()) + _NOISE_SHARE_OF_NEGLIGIBLE * negligible)
+    if sigmas <= _MIN_SIGMAS:
+        return None
+
+    factor = (abs(latest) + negligible) / (abs(usual) + negligible)
+    size = min(1.0, abs(math.log(factor)) / math.log(_FULL_FACTOR))
+    weight = _DEMAND_WEIGHT if _may_follow_demand(meaning, fell=latest < usual) else 1.0
+    strength = weight * size * (1 - math.sqrt(_MIN_SIGMAS / sigmas))
+    subject = metric_of(series.metric, series.service)
+    sentence = f"{subject} is {amount(latest, series.unit)}, compared with the usual {amount(usual, series.unit)}."
+    return Clue("metrics", sentence, strength, float(times[n_earlier]))
+
+
+def _may_follow_demand(meaning: Meaning, *, fell: bool) -> bool:
+    return meaning.kind in ("traffic", "egress") or (meaning.harm == "either" and fell)

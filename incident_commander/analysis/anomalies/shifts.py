@@ -17,25 +17,31 @@ from ...domain.texts.secret_patterns import redacted
 from ...domain.texts.wording import metric_of
 from ..meaning.metric_kinds import Meaning, meaning_of
 from ..words import amount
-from .deviations import Deviation, Excursion, clean, materiality
+from .deviations import Deviation, clean
+from .excursions import Excursion
+from .materiality import materiality
+from .medians import median_of_sorted
 
 SLACK_SECONDS = 60.0
 """The uncertainty of the onset time. Samples this close to the onset are used only if there are no others."""
 CLEAR = 4.0
 """A series has shifted if its median moved by at least this many interquartile ranges."""
-_FEWEST, _MOST = 3, 600
-"""The minimum and maximum number of samples used from before the onset."""
-_LEAST_SPREAD, _LEAST_OF_LARGER = 0.05, 0.01
-"""Two lower bounds on the spread. The first is a share of the smaller median, and the second of the larger median.
-
-Without a lower bound, a constant series would have a spread of zero.
-"""
-_COMMON, _STANDS_OUT = 0.6, 3.0
-"""The thresholds for treating a shift as background noise.
-
-A shift is noise if at least the share `_COMMON` of the services moved in the same direction. The exception is a shift
-that is at least `_STANDS_OUT` times the median shift of those services.
-"""
+_MIN_SAMPLES_BEFORE = 3
+"""Fewer samples before the onset have no median that a single outlier cannot move."""
+_MAX_SAMPLES_BEFORE = 600
+"""Only this many samples before the onset are used, which bounds the time for each series."""
+_MIN_SAMPLES_AFTER = 2
+"""Samples close to the onset are used if there would otherwise be fewer than this many after it."""
+_SPREAD_SHARE_OF_LEVEL = 0.05
+"""This share of a series' level and range is added to its spread, so that a steady series needs a real change."""
+_NEGLIGIBLE_SHARE = 0.01
+"""This share of the larger median is too small to matter. It keeps the score of a rise from zero finite."""
+_MIN_BACKGROUND_SHARE = 0.6
+"""A shift is background noise if at least this share of the services moved in the same direction."""
+_MIN_BACKGROUND_SERVICES = 3
+"""Two services that move together may well be a cause and its effect."""
+_MIN_STANDOUT_FACTOR = 3.0
+"""A shift that is this many times the median shift of those services is not background noise."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,65 +64,88 @@ class Shift:
 
         A small amount is added to both values, so that tiny values do not inflate the ratio.
         """
-        least = self.meaning.least or _LEAST_OF_LARGER * max(abs(self.before), abs(self.after)) or 1.0
-        return (abs(self.after) + least) / (abs(self.before) + least)
+        larger = max(abs(self.before), abs(self.after))
+        negligible = self.meaning.least or _NEGLIGIBLE_SHARE * larger or 1.0
+        return (abs(self.after) + negligible) / (abs(self.before) + negligible)
 
     @property
     def sentence(self) -> str:
         """A description of the shift, for example `Queue depth of mailer rose from 0 to 312.`"""
         series = self.series
-        moved = f"{'rose' if self.after > self.before else 'fell'} from {amount(self.before, series.unit)}"
-        on = f" on {redacted(series.instance)}" if series.instance else ""
         # An exporter's own name is kept as it is, so that it can be looked up.
-        exported = series.help or "{" in series.metric
-        subject = (
-            f"The metric {redacted(series.metric)} of {series.service}"
-            if exported
-            else metric_of(series.metric, series.service)
-        )
-        return f"{subject}{on} {moved} to {amount(self.after, series.unit)}."
+        if series.help or "{" in series.metric:
+            subject = f"The metric {redacted(series.metric)} of {series.service}"
+        else:
+            subject = metric_of(series.metric, series.service)
+        if series.instance:
+            subject += f" on {redacted(series.instance)}"
+        verb = "rose" if self.after > self.before else "fell"
+        return f"{subject} {verb} from {amount(self.before, series.unit)} to {amount(self.after, series.unit)}."
 
     def deviation(self, onset: float) -> Deviation:
         """Convert the shift to an ongoing deviation that began at `onset`.
 
         Use this for shifts that are too recent for the detector.
         """
-        of, meaning, rose = self.series, self.meaning, self.after > self.before
-        capacity = meaning.capacity(of.unit, max(self.before, self.after))
+        series = self.series
+        meaning = self.meaning
+        capacity = meaning.capacity(series.unit, max(self.before, self.after))
         excursion = Excursion(
-            score=1.0 - CLEAR / self.score, deviations=self.score, direction="up" if rose else "down",
-            start=int(of.timestamps.searchsorted(onset)), end=of.timestamps.size, baseline=self.before,
-            spread=abs(self.after - self.before) / self.score, extreme=self.after, latest=self.after, ongoing=True,
-        )  # fmt: skip
-        effect = materiality(meaning, capacity, self.before, self.after, of.unit)
-        return Deviation(of, meaning, excursion, effect, meaning.harm == excursion.direction, capacity, onset, None)
+            score=1 - CLEAR / self.score,
+            deviations=self.score,
+            direction="up" if self.after > self.before else "down",
+            start=int(series.timestamps.searchsorted(onset)),
+            end=series.timestamps.size,
+            baseline=self.before,
+            spread=abs(self.after - self.before) / self.score,
+            extreme=self.after,
+            latest=self.after,
+            ongoing=True,
+        )
+        return Deviation(
+            series=series,
+            meaning=meaning,
+            excursion=excursion,
+            effect=materiality(meaning, capacity=capacity, baseline=self.before, observed=self.after, unit=series.unit),
+            harmful=meaning.harm == excursion.direction,
+            capacity=capacity,
+            onset=onset,
+            ended=None,
+        )
 
     def changed_metric(self) -> ChangedMetric:
-        of = self.series
+        """Return the shift in the form that is stored and shown, without secrets."""
+        series = self.series
         return ChangedMetric(
-            service=of.service, metric=redacted(of.metric), instance=redacted(of.instance),
-            help=redacted(of.help), unit=of.unit,
-            before=self.before, after=self.after, score=round(self.score, 1),
-        )  # fmt: skip
+            service=series.service,
+            metric=redacted(series.metric),
+            instance=redacted(series.instance),
+            help=redacted(series.help),
+            unit=series.unit,
+            before=self.before,
+            after=self.after,
+            score=round(self.score, 1),
+        )
 
 
 def shifts_at(metrics: Iterable[MetricSeries], onset: float) -> tuple[Shift, ...]:
     """Return the series that shifted clearly, largest shift first, excluding shifts that most services share."""
-    clear: list[Shift] = []
-    measured: defaultdict[str, set[str]] = defaultdict(set)
+    shifts: list[Shift] = []
+    services_by_metric: defaultdict[str, set[str]] = defaultdict(set)
+    changes_by_metric: defaultdict[str, dict[str, float]] = defaultdict(dict)
     for series in metrics:
-        measured[series.metric].add(series.service)
-        if (shift := shift_of(series, onset)) is not None and shift.score >= CLEAR:
-            clear.append(shift)
-    moved: defaultdict[str, dict[str, float]] = defaultdict(dict)
-    for shift in clear:
-        moved[shift.series.metric][shift.series.service] = shift.after - shift.before
-    own = [
-        s
-        for s in clear
-        if not is_background(s.after - s.before, moved[s.series.metric].values(), len(measured[s.series.metric]))
-    ]
-    return tuple(sorted(own, key=lambda s: (-s.score, s.series.service, s.series.metric, s.series.instance)))
+        services_by_metric[series.metric].add(series.service)
+        shift = shift_of(series, onset)
+        if shift is not None and shift.score >= CLEAR:
+            shifts.append(shift)
+            changes_by_metric[series.metric][series.service] = shift.after - shift.before
+
+    def stands_out(shift: Shift) -> bool:
+        all_changes = changes_by_metric[shift.series.metric].values()
+        return not is_background(shift.after - shift.before, all_changes, len(services_by_metric[shift.series.metric]))
+
+    shifts.sort(key=lambda each: (-each.score, each.series.service, each.series.metric, each.series.instance))
+    return tuple(filter(stands_out, shifts))
 
 
 def is_background(moved: float, all_moved: Iterable[float], measured: int) -> bool:
@@ -125,8 +154,9 @@ def is_background(moved: float, all_moved: Iterable[float], measured: int) -> bo
     This is the case if most of the `measured` services moved in the same direction by a similar amount. At least three
     services must have moved.
     """
-    alike = [abs(each) for each in all_moved if each * moved > 0]
-    return len(alike) >= max(3, _COMMON * measured) and abs(moved) < _STANDS_OUT * median(alike)
+    same_direction = [abs(each) for each in all_moved if each * moved > 0]
+    is_common = len(same_direction) >= max(_MIN_BACKGROUND_SERVICES, _MIN_BACKGROUND_SHARE * measured)
+    return is_common and abs(moved) < _MIN_STANDOUT_FACTOR * median(same_direction)
 
 
 def shift_of(series: MetricSeries, onset: float) -> Shift | None:
@@ -136,19 +166,25 @@ def shift_of(series: MetricSeries, onset: float) -> Shift | None:
     """
     times, values = clean(series.timestamps, series.values)
     early, at, late = np.searchsorted(times, (onset - SLACK_SECONDS, onset, onset + SLACK_SECONDS)).tolist()
-    before = np.sort(values[max(0, early - _MOST) : early if early >= _FEWEST else at])
-    after = np.sort(values[max(at, min(late, values.size - 2)) :])
-    if before.size < _FEWEST or not after.size:
+    end_of_before = early if early >= _MIN_SAMPLES_BEFORE else at
+    start_of_after = max(at, min(late, values.size - _MIN_SAMPLES_AFTER))
+    before = np.sort(values[max(0, early - _MAX_SAMPLES_BEFORE) : end_of_before])
+    after = np.sort(values[start_of_after:])
+    if before.size < _MIN_SAMPLES_BEFORE or not after.size:
         return None
-    usual, now = _middle(before), _middle(after)
-    spread = float(before[-1 - before.size // 4] - before[before.size // 4])
-    smaller, larger = sorted((abs(usual), abs(now)))
-    # A series that was always zero may move for a single event, so it needs twice the distance.
-    spread += _LEAST_SPREAD * (smaller + 2.0 * float(before[-1] - before[0])) + _LEAST_OF_LARGER * larger * (
-        1 if usual else 2
-    )
-    return Shift(series, usual, now, abs(now - usual) / spread if spread else 0.0)
+    usual = median_of_sorted(before)
+    current = median_of_sorted(after)
+    spread = _spread(before, usual=usual, current=current)
+    return Shift(series, before=usual, after=current, score=abs(current - usual) / spread if spread else 0.0)
 
 
-def _middle(ordered: FloatArray) -> float:
-    return float(ordered[ordered.size // 2] + ordered[(ordered.size - 1) // 2]) / 2
+def _spread(before: FloatArray, *, usual: float, current: float) -> float:
+    """Return the interquartile range of sorted samples, widened so that it is not zero for a constant series."""
+    interquartile_range = float(before[-1 - before.size // 4] - before[before.size // 4])
+    full_range = float(before[-1] - before[0])
+    smaller, larger = sorted((abs(usual), abs(current)))
+    negligible = _NEGLIGIBLE_SHARE * larger
+    if not usual:
+        negligible *= 2  # A series that was always zero may move for a single event.
+    margin = _SPREAD_SHARE_OF_LEVEL * (smaller + 2 * full_range) + negligible
+    return interquartile_range + margin

@@ -1,6 +1,7 @@
 """Works out what a series measures from the naming conventions of Prometheus and OpenTelemetry."""
 
-from .grammar import Measure, MeasureKind, failure_pattern, measure_of, outcome_label, peer_labels
+from .grammar import Measure, failure_pattern, measure_of, outcome_label, peer_labels
+from .lexicon import MeasureKind
 from .pairs import Pair, pairs_among
 
 __all__ = [

@@ -3,25 +3,28 @@
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from functools import cache, lru_cache
-from pathlib import Path
-from typing import Literal, Self
+from functools import lru_cache
 
-from pydantic import model_validator
-
-from ...domain.base import Value
-from ...domain.files.toml import load_toml
 from ...domain.risk import RiskKind
+from .lexicon import MeasureKind, grammar, groups_in, groups_pattern, phrases_pattern, split_compound
 from .metric_kinds import words_in
 
-MeasureKind = Literal[
-    "requests", "errors", "duration", "waiting", "usage", "limit", "backlog", "progress", "state", "restarts", "none"
-]
+_TYPE_TAGS = {"counter": "counter", "gauge": "gauge", "histogram": "distribution", "summary": "distribution"}
+_PERCENTILE = re.compile(r"\d+thPercentile|p\d{2,3}")
+_EVENT_GROUPS = frozenset(("request", "error", "hit", "miss", "chore", "job", "work", "arrival", "operation"))
+"""A series without a type is a counter if its name has one of these groups, and none of `_LEVEL_GROUPS`."""
+_LEVEL_GROUPS = frozenset(("used", "ceiling", "backlog", "info", "size"))
 
-_TYPES = {"counter": "counter", "gauge": "gauge", "histogram": "distribution", "summary": "distribution"}
-_DERIVED = ("failed", "spare", "queued", "summary")
 _RESOURCES = ("cpu", "files", "threads", "connections", "memory", "disk")
+"""The groups that identify a resource. If a name has several, the first applies."""
 _RISKS: dict[str, RiskKind] = {"disk": "disk", "memory": "memory", "files": "descriptors", "connections": "connections"}
+_GENERAL_GROUPS = (
+    *("plain", "time", "bytes", "size", "many", "timing", "clock", "request", "hit", "miss", "cache", "error"),
+    *("backlog", "used", "ceiling", "setting", "memory", "connections", "threads", "files", "disk"),
+)
+"""The groups whose words say what is measured without narrowing it down to a part of a program's work."""
+
+_STATE_LABELS = ("state", "status", "type", "result", "kind", "phase")
 _OUTBOUND_LABELS = (
     "peer_service",
     "net_peer_name",
@@ -32,33 +35,12 @@ _OUTBOUND_LABELS = (
     "db_system",
     "db_system_name",
 )
-_SAY_WHAT = (
-    *(
-        "plain",
-        "time",
-        "bytes",
-        "size",
-        "many",
-        "timing",
-        "clock",
-        "request",
-        "hit",
-        "miss",
-        "cache",
-        "error",
-        "backlog",
-    ),
-    *("used", "ceiling", "setting", "memory", "connections", "threads", "files", "disk"),
-)
-_STATE_LABELS = ("state", "status", "type", "result", "kind", "phase")
-_OF_TIME = frozenset(("time", "timing", "clock"))
-_NOT_FROM_HELP = frozenset(("setting", "info", "flag", "restart", "last", "period", "ceiling", "whole", "position"))
+
+_TIME_GROUPS = frozenset(("time", "timing", "clock"))
+_AMBIGUOUS_IN_HELP = frozenset(("setting", "info", "flag", "restart", "last", "period", "ceiling", "whole", "position"))
 """The groups whose words mean too many things in a sentence."""
 _CLAUSE_END = re.compile(r"[,;:(]|\. | (?:by|per|including|excluding|partitioned|labell?ed|whether) ")
-_STATISTIC = re.compile(r"\d+thPercentile|p\d{2,3}")
-_SHORTEST_START, _SHORTEST_END = 3, 5
-_NOT_WORDS = ("dis", "non", "pre", "sub", "mis", "inter", "con")
-_HELP_WORDS = 16
+_MAX_HELP_WORDS = 16
 """The start of a help text says what is measured. The rest gives details, which often mention other things."""
 
 
@@ -86,47 +68,28 @@ class Measure:
     def risk_kind(self) -> RiskKind | None:
         """The kind of risk if that resource runs out, or None if it is not a resource that is forecast."""
         counts_files = "bytes" not in self.tags and not {"files", "inodes"}.isdisjoint(self.words)
-        return "inodes" if self.resource == "disk" and counts_files else _RISKS.get(self.resource)
+        if self.resource == "disk" and counts_files:
+            return "inodes"
+        return _RISKS.get(self.resource)
 
     def without(self, *groups: str) -> frozenset[str]:
         """Return the words of the name in the singular, except those of the given groups."""
-        return frozenset(word.removesuffix("s") for word in _any_of(groups).sub("", " ".join(self.words)).split())
+        remainder = groups_pattern(groups).sub("", " ".join(self.words))
+        return frozenset(word.removesuffix("s") for word in remainder.split())
 
     @property
     def qualifiers(self) -> frozenset[str]:
         """The words that make this a part of what a program does. `app_http_requests_total` has none."""
-        return self.without(*_SAY_WHAT) - {word.removesuffix("s") for word in self.words[:1]}
+        return self.without(*_GENERAL_GROUPS) - {word.removesuffix("s") for word in self.words[:1]}
 
     def rank_in(self, group: str) -> int:
-        """Return the position in a group of the first word that the name contains. Earlier words are more telling."""
-        phrases, text = _grammar().words[group].split(), " ".join(self.words)
-        return next((at for at, each in enumerate(phrases) if _pattern((each,)).search(text)), len(phrases))
-
-
-class Grammar(Value):
-    """The contents of `grammar.toml`, which explains the fields."""
-
-    rules: tuple[tuple[MeasureKind, str], ...]
-    last_rules: tuple[tuple[MeasureKind, str], ...]
-    outcome_labels: str
-    peer_labels: str
-    port_labels: str
-    failure: str
-    other_results: str
-    words: dict[str, str]
-    help_words: dict[str, str]
-
-    @property
-    def groups(self) -> dict[str, str]:
-        """The words of all groups."""
-        return self.words | self.help_words
-
-    @model_validator(mode="after")
-    def _known_tags(self) -> Self:
-        used = {tag for _, tags in (*self.rules, *self.last_rules) for tag in re.findall(r"\w+", tags)}
-        if unknown := used - {*self.groups, *_TYPES.values(), *_DERIVED}:
-            raise ValueError(f"the rules use {', '.join(sorted(unknown))}; add these groups to [words]")
-        return self
+        """Return the position in a group of the first word that the name contains. Earlier words are preferred."""
+        phrases = grammar().words[group].split()
+        text = " ".join(self.words)
+        for position, phrase in enumerate(phrases):
+            if phrases_pattern((phrase,)).search(text):
+                return position
+        return len(phrases)
 
 
 def measure_of(
@@ -143,117 +106,120 @@ def measure_of(
 
 def outcome_label(labels: Mapping[str, str]) -> str:
     """Return the label that holds the result of an operation, or an empty string."""
-    return next((name for name in _grammar().outcome_labels.split() if _is_result(labels.get(name, ""))), "")
+    return next((name for name in grammar().outcome_labels.split() if _is_result(labels.get(name, ""))), "")
 
 
 def peer_labels() -> tuple[list[str], list[str]]:
     """Return the labels that may name the other side of a call, best first, and the labels that hold its port."""
-    return _grammar().peer_labels.split(), _grammar().port_labels.split()
+    return grammar().peer_labels.split(), grammar().port_labels.split()
 
 
 def failure_pattern() -> str:
     """Return the regular expression for the values of such a label that mean a failure of the server."""
-    return _grammar().failure
+    return grammar().failure
 
 
 @lru_cache(maxsize=4096)
 def _is_result(value: str) -> bool:
-    grammar = _grammar()
-    return re.fullmatch(f"{grammar.failure}|{grammar.other_results}", value) is not None
+    return re.fullmatch(f"{grammar().failure}|{grammar().other_results}", value) is not None
 
 
 @lru_cache(maxsize=32768)
-def _measure(name: str, from_labels: frozenset[str], type: str, help: str, unit: str) -> Measure:
-    shape, family = _shape(name, type)
-    words = (*words_in(family)[:1], *(part for word in words_in(family)[1:] for part in _parts(word)))
-    # The first word is usually the program's name, which says nothing about the series.
-    text = " ".join(words[1:] if len(words) > 2 and _tags_in(words[0]) <= {"members"} else words)
-    clause = " ".join(words_in(_CLAUSE_END.split(help)[0])[:_HELP_WORDS]) if name not in help else ""
-    grammar, helps = _grammar(), _tags_in(clause)
-    tags = (_tags_in(text) | _tags_in(unit.lower())).difference(grammar.help_words) | from_labels
-    tags |= helps.intersection(grammar.help_words)
-    if not shape:
-        counts = not tags.isdisjoint(
-            ("request", "error", "hit", "miss", "chore", "job", "work", "arrival", "operation")
-        )
-        shape = "counter" if counts and tags.isdisjoint(("used", "ceiling", "backlog", "info", "size")) else "gauge"
-    tags |= {shape, "summary"} if type == "summary" else {shape}
-    helps -= _NOT_FROM_HELP | (_OF_TIME if "many" in helps else frozenset())  # as in "the number of times"
-    kind = _first(grammar.rules, tags) or _first(grammar.rules, tags | helps) or _first(grammar.last_rules, tags)
-    uses_store = "store" in _tags_in(" ".join(words[:2])) and not tags.isdisjoint(("request", "connections", "error"))
-    return Measure(kind or "none", tags, words, uses_store or not tags.isdisjoint(("outbound", "says_outbound")))
+def _measure(name: str, label_tags: frozenset[str], type: str, help: str, unit: str) -> Measure:
+    type_tag, family = _split_type(name, type)
+    words = _name_words(family)
+    # A help text that repeats the name was generated, and adds nothing.
+    help_groups = frozenset() if name in help else _help_groups(help)
+
+    name_groups = groups_in(_without_program(words)) | groups_in(unit.lower())
+    tags = name_groups.difference(grammar().help_words) | help_groups.intersection(grammar().help_words) | label_tags
+    tags |= {type_tag or _guess_type(tags)}
+    if type == "summary":
+        tags |= {"summary"}
+    return Measure(_kind(tags, help_groups), tags, words, is_outbound=_is_outbound(tags, words))
 
 
-def _shape(name: str, type: str) -> tuple[str, str]:
+def _kind(tags: frozenset[str], help_groups: frozenset[str]) -> MeasureKind:
+    """Apply the rules to the tags. If none applies, add the words of the help text, and finally try the last rules."""
+    hints = help_groups - _AMBIGUOUS_IN_HELP
+    if "many" in hints:
+        hints -= _TIME_GROUPS  # "The number of times" is not about time.
+    rules = grammar().rules
+    return (
+        _first_match(rules, tags)
+        or _first_match(rules, tags | hints)
+        or _first_match(grammar().last_rules, tags)
+        or "none"
+    )
+
+
+def _first_match(rules: Iterable[tuple[MeasureKind, str]], tags: frozenset[str]) -> MeasureKind | None:
+    for kind, condition in rules:
+        if all(_holds(term, tags) for term in condition.split()):
+            return kind
+    return None
+
+
+def _holds(term: str, tags: frozenset[str]) -> bool:
+    if term.startswith("!"):
+        return term[1:] not in tags
+    return not tags.isdisjoint(term.split("|"))
+
+
+def _split_type(name: str, type: str) -> tuple[str, str]:
     """Return a series' type tag, if its metadata or its name shows it, and its name without the type's suffix."""
-    family, _, end = name.rpartition("_")
-    shape = _TYPES.get(type, "")
-    if end in ("sum", "count", "bucket") and (shape == "distribution" or (not shape and end != "count")):
+    family, _, suffix = name.rpartition("_")
+    type_tag = _TYPE_TAGS.get(type, "")
+    if type_tag == "distribution" and suffix in ("sum", "count", "bucket"):
         return "distribution", family
-    if end == "total" and shape in ("", "counter"):
+    # Without metadata, `_count` proves nothing, because many gauges end in it too.
+    if not type_tag and suffix in ("sum", "bucket"):
+        return "distribution", family
+    if type_tag in ("", "counter") and suffix == "total":
         return "counter", family
-    return ("distribution", family) if _STATISTIC.fullmatch(end) else (shape, name)
+    if _PERCENTILE.fullmatch(suffix):
+        return "distribution", family
+    return type_tag, name
 
 
-@lru_cache(maxsize=4096)
-def _parts(word: str) -> tuple[str, ...]:
-    """Split words that were written together, such as `tcpconnecttimeouts`, if the last of them is known."""
-    known = _groups_by_word()
-    if word.removesuffix("s") in known:
-        return (word,)
-    starts = range(_SHORTEST_START, len(word) - _SHORTEST_END + 1)
-    at = next((at for at in starts if word[at:].removesuffix("s") in known), 0)
-    return (*_parts(word[:at]), word[at:]) if at and word[:at] not in _NOT_WORDS else (word,)
+def _guess_type(tags: frozenset[str]) -> str:
+    return "counter" if tags & _EVENT_GROUPS and not tags & _LEVEL_GROUPS else "gauge"
+
+
+def _name_words(name: str) -> tuple[str, ...]:
+    """Return the words of a name. Compounds are split, except in the first word, which may be a program's name."""
+    words = words_in(name)
+    return (*words[:1], *(part for word in words[1:] for part in split_compound(word)))
+
+
+def _without_program(words: tuple[str, ...]) -> str:
+    """Join the words of a name, leaving out the first if it seems to be the name of the program."""
+    starts_with_program = len(words) > 2 and groups_in(words[0]) <= {"members"}
+    return " ".join(words[1:] if starts_with_program else words)
+
+
+def _help_groups(help: str) -> frozenset[str]:
+    first_clause = _CLAUSE_END.split(help)[0]
+    return groups_in(" ".join(words_in(first_clause)[:_MAX_HELP_WORDS]))
 
 
 def _label_tags(labels: Mapping[str, str]) -> frozenset[str]:
-    said = _tags_in(" ".join(word for name in _STATE_LABELS for word in words_in(labels.get(name, ""))))
-    failed = re.fullmatch(failure_pattern(), labels.get(outcome_label(labels), "")) or labels.get("error_type")
-    holds = {
-        "failed": failed or "error" in said,
-        "spare": "idle" in said,
-        "queued": not said.isdisjoint(("queue", "backlog")),
-        "outbound": not labels.keys().isdisjoint(_OUTBOUND_LABELS),
-    }
-    return frozenset(tag for tag, is_true in holds.items() if is_true)
+    state = groups_in(" ".join(word for name in _STATE_LABELS for word in words_in(labels.get(name, ""))))
+    outcome = labels.get(outcome_label(labels), "")
+    tags = set()
+    if re.fullmatch(failure_pattern(), outcome) or labels.get("error_type") or "error" in state:
+        tags.add("failed")
+    if "idle" in state:
+        tags.add("spare")
+    if state & {"queue", "backlog"}:
+        tags.add("queued")
+    if any(name in labels for name in _OUTBOUND_LABELS):
+        tags.add("outbound")
+    return frozenset(tags)
 
 
-def _first(rules: Iterable[tuple[MeasureKind, str]], tags: frozenset[str]) -> MeasureKind | None:
-    def holds(term: str) -> bool:
-        return term[1:] not in tags if term.startswith("!") else not tags.isdisjoint(term.split("|"))
-
-    return next((kind for kind, terms in rules if all(map(holds, terms.split()))), None)
-
-
-@lru_cache(maxsize=4096)
-def _tags_in(text: str) -> frozenset[str]:
-    words = {word.removesuffix("s") for word in text.split()}
-    groups = {group for word in words for group in _groups_by_word().get(word, ())}
-    return frozenset(group for group in groups if _any_of((group,)).search(text))
-
-
-@cache
-def _any_of(groups: tuple[str, ...]) -> re.Pattern[str]:
-    phrases = (each for group in groups for each in _grammar().groups[group].split())
-    return _pattern(tuple(sorted(phrases, key=len, reverse=True)))
-
-
-@cache
-def _pattern(phrases: tuple[str, ...]) -> re.Pattern[str]:
-    alternatives = (re.sub(r"(\$?)$", r"s?\1", each.replace("_", " "), count=1) for each in phrases)
-    return re.compile(rf"(?<![a-z0-9])(?:{'|'.join(alternatives)})(?![a-z0-9])")
-
-
-@cache
-def _groups_by_word() -> dict[str, list[str]]:
-    """Return the groups in which each word occurs, so that a name is matched against only a few of them."""
-    groups: dict[str, list[str]] = {}
-    for group, phrases in _grammar().groups.items():
-        for word in re.findall(r"[a-z0-9]+", phrases):
-            groups.setdefault(word.removesuffix("s"), []).append(group)
-    return groups
-
-
-@cache
-def _grammar() -> Grammar:
-    return load_toml(Path(__file__).with_name("grammar.toml"), Grammar)
+def _is_outbound(tags: frozenset[str], words: tuple[str, ...]) -> bool:
+    if tags & {"outbound", "says_outbound"}:
+        return True
+    is_database_client = "store" in groups_in(" ".join(words[:2]))
+    return is_database_client and not tags.isdisjoint(("request", "connections", "error"))

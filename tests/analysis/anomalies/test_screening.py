@@ -1,12 +1,14 @@
-"""Many series screened at once give what each gives by itself, and none that left its course is passed over."""
+"""Many series screened at once give what each gives by itself, and none that left its screening is passed over."""
 
 import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.anomalies.deviations import SEEN, deviation_of_each, deviations_in
-from incident_commander.analysis.anomalies.screening import THRESHOLD, BoolArray, courses, running_median
+from incident_commander.analysis.anomalies.deviations import MIN_SCORE, deviation_of_each, deviations_in
+from incident_commander.analysis.anomalies.medians import running_median
+from incident_commander.analysis.anomalies.references import BoolArray
+from incident_commander.analysis.anomalies.screening import THRESHOLD, screen
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import FloatArray, MetricSeries
 
@@ -72,12 +74,12 @@ def test_baselines_and_spreads_are_those_of_the_definition_whatever_stands_in_ot
     given_series: tuple[FloatArray, FloatArray, FloatArray, BoolArray],
 ) -> None:
     times, values, floors, gauges = given_series
-    together = courses(times, values, floors, gauges)
+    together = screen(times, values, floors, gauges)
     for row in range(len(values)):
         one = slice(row, row + 1)
-        alone = courses(times[one], values[one], floors[one], gauges[one])
+        alone = screen(times[one], values[one], floors[one], gauges[one])
         assert np.array_equal(together.distance[row], alone.distance[0])
-        assert together.left[row] == alone.left[0]
+        assert together.is_abnormal[row] == alone.is_abnormal[0]
         if np.ptp(together.smooth[row]) > 1e-12 * np.abs(together.smooth[row]).max():
             expected = by_definition(times[row], values[row], float(floors[row]), bool(gauges[row]))
             assert (together.baseline[row], together.spread[row]) == expected
@@ -89,10 +91,10 @@ def test_no_series_that_is_not_picked_has_three_abnormal_points_in_a_row(
     given_series: tuple[FloatArray, FloatArray, FloatArray, BoolArray],
 ) -> None:
     times, values, floors, gauges = given_series
-    course = courses(times, values, floors, gauges)
-    for row in np.flatnonzero(~course.left).tolist():
-        abnormal = np.abs(course.distance[row]) >= THRESHOLD
-        assert not (abnormal[:-2] & abnormal[1:-1] & abnormal[2:]).any() or np.ptp(course.smooth[row]) < 1e-9
+    screening = screen(times, values, floors, gauges)
+    for row in np.flatnonzero(~screening.is_abnormal).tolist():
+        abnormal = np.abs(screening.distance[row]) >= THRESHOLD
+        assert not (abnormal[:-2] & abnormal[1:-1] & abnormal[2:]).any() or np.ptp(screening.smooth[row]) < 1e-9
 
 
 @given(st.data())
@@ -124,7 +126,7 @@ def test_the_spike_of_an_hourly_job_is_normal_but_one_earlier_blip_hides_nothing
     for start in (*range(100, values.size, every), values.size - 10):
         values[start : start + 10] = 300.0
     found = deviation_of(series("orders", "latency_p99_ms", "ms", values))
-    assert (found is None or found.score < SEEN) == normal
+    assert (found is None or found.score < MIN_SCORE) == normal
 
 
 @pytest.mark.parametrize(
@@ -141,8 +143,8 @@ def test_within_one_hour_a_spike_is_normal_only_if_it_recurred(
         values[start - 3 : start + 3] = 300.0
     values[-6:] = height
     times = 1.7e9 + 4.0 * np.arange(values.size, dtype=np.float64)
-    course = courses(times[None], sign * values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
-    assert (sign * course.distance[0, -1] >= THRESHOLD) == abnormal
+    screening = screen(times[None], sign * values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
+    assert (sign * screening.distance[0, -1] >= THRESHOLD) == abnormal
 
 
 def test_with_days_of_history_a_missing_daily_rise_is_a_deviation() -> None:

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from hypothesis.extra import numpy as arrays
 
 from incident_commander.analysis.anomalies import streaming
-from incident_commander.analysis.anomalies.screening import THRESHOLD, courses
+from incident_commander.analysis.anomalies.screening import THRESHOLD, screen
 from incident_commander.analysis.anomalies.streaming import ALARM_SCORE, StreamingDetector
 from incident_commander.domain.telemetry import FloatArray
 
@@ -104,14 +104,14 @@ def test_a_row_is_as_far_from_normal_as_the_newest_sample_of_an_incident() -> No
     values[-1] += 9.0
     timestamps = np.arange(0.0, 15.0 * values.size, 15.0, dtype=np.float64)
     # The incident's reference is its first 100 rows; in the stream, the last row follows them at once.
-    incident = courses(timestamps[None], values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
+    incident = screen(timestamps[None], values[None], np.zeros(1), np.zeros(1, dtype=np.bool_))
     score = score_series(timestamps[:101], np.append(values[:100], values[-1]))[-1]
     assert score > ALARM_SCORE
     assert THRESHOLD * score / (1.0 - score) == pytest.approx(incident.distance[0, -1])
 
 
 def test_vectorised_and_streaming_scoring_forget_old_rows_alike(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(streaming.detector, "_REFERENCE_ROWS", 100)
+    monkeypatch.setattr(streaming.detector, "_MAX_REFERENCE_ROWS", 100)
     values = SHAPES["random walk"](np.random.default_rng(6), 600)
     detector = StreamingDetector()
     scores, sizes = [], []

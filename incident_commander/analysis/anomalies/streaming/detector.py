@@ -9,7 +9,7 @@ from collections import deque
 import numpy as np
 
 from ....domain.telemetry import FloatArray
-from ..screening import HUGE, THRESHOLD, compare
+from ..screening import MAX_VALUE, THRESHOLD, compare
 
 ALARM_SCORE = 0.5
 """The score of a sample whose distance from the baseline is exactly `THRESHOLD`."""
@@ -18,14 +18,13 @@ _BLOCK_ROWS = 50
 
 The first block has no reference and scores 0.
 """
-_REFERENCE_ROWS = 4_000
+_MAX_REFERENCE_ROWS = 4_000
 """The maximum number of samples in the reference, which is two weeks of five-minute samples."""
-_EVENT_SHARE, _LONGEST_EVENT_ROWS = 0.1, 500
-"""The length of the period in which abnormal samples are grouped into one alarm.
-
-The first value is a share of the samples seen so far, and the second is the maximum number of samples.
-"""
-_CLEARLY_WORSE = 1.25
+_ALARM_PERIOD_SHARE = 0.1
+"""Abnormal samples are grouped into one alarm for a period of this share of the samples so far."""
+_MAX_ALARM_PERIOD_ROWS = 500
+"""The limit on that period, so that an old anomaly cannot hide a new one in a long series."""
+_MIN_WORSENING_FACTOR = 1.25
 """A sample raises another alarm if its distance from the baseline is this many times the largest recent distance."""
 
 
@@ -37,10 +36,11 @@ def score_series(timestamps: FloatArray, values: FloatArray) -> FloatArray:
     """
     if timestamps.shape != values.shape or values.ndim != 1:
         raise ValueError(f"{timestamps.shape} timestamps for {values.shape} values; give one for each")
-    known = np.flatnonzero((np.abs(timestamps) < HUGE) & (np.abs(values) < HUGE))
-    detector, scores = StreamingDetector(), np.zeros(values.size)
-    for start in range(0, known.size, _BLOCK_ROWS):
-        block = known[start : start + _BLOCK_ROWS]
+    valid_rows = np.flatnonzero((np.abs(timestamps) < MAX_VALUE) & (np.abs(values) < MAX_VALUE))
+    detector = StreamingDetector()
+    scores = np.zeros(values.size)
+    for start in range(0, valid_rows.size, _BLOCK_ROWS):
+        block = valid_rows[start : start + _BLOCK_ROWS]
         scores[block] = detector._score(timestamps[block], values[block])
     return scores
 
@@ -49,9 +49,11 @@ class StreamingDetector:
     """Scores one series sample by sample, using bounded memory. Convert a counter to a rate first."""
 
     def __init__(self) -> None:
-        self._times, self._values = np.empty(0), np.empty(0)
+        self._times = np.empty(0)
+        self._values = np.empty(0)
         self._rows = 0
-        self._event: deque[tuple[int, float]] = deque()
+        # The rows and distances of the recent samples that no later sample has exceeded, the largest first.
+        self._peaks: deque[tuple[int, float]] = deque()
 
     def update(self, timestamp: float, value: float) -> float:
         """Return a sample's score in [0, 1], where 0 is normal and a score above 0.5 justifies an alarm.
@@ -64,37 +66,51 @@ class StreamingDetector:
             value: The value, in any unit. If the value or the timestamp is not finite, the sample scores 0 and is
                 ignored.
         """
-        if not (abs(timestamp) < HUGE and abs(value) < HUGE):
+        if not (abs(timestamp) < MAX_VALUE and abs(value) < MAX_VALUE):
             return 0.0
         return self._score(np.array([timestamp]), np.array([value]))[0]
 
     def _score(self, timestamps: FloatArray, values: FloatArray) -> list[float]:
         """Return the scores of new samples, which must all belong to the same block."""
-        in_block = self._rows % _BLOCK_ROWS
-        reference = min(self._rows - in_block, _REFERENCE_ROWS)
-        kept = self._values.size - reference - in_block
-        self._times = np.maximum.accumulate(np.concatenate((self._times[kept:], timestamps)))
-        self._values = seen = np.concatenate((self._values[kept:], values))
+        rows_in_block = self._rows % _BLOCK_ROWS
+        reference_rows = min(self._rows - rows_in_block, _MAX_REFERENCE_ROWS)
+        expired_rows = self._values.size - reference_rows - rows_in_block
+        self._times = np.maximum.accumulate(np.concatenate((self._times[expired_rows:], timestamps)))
+        self._values = np.concatenate((self._values[expired_rows:], values))
+        first_row = self._rows
         self._rows += values.size
-        if not reference:
+        if not reference_rows:
             return [0.0] * values.size
-        # Each row knows only the range of the values up to itself.
-        lowest, highest = np.minimum.accumulate(seen)[None], np.maximum.accumulate(seen)[None]
-        course = compare(self._times[None], seen[None], seen[None], np.array([reference]), (lowest, highest))
-        distances = np.abs(course.distance[0, -values.size :]).tolist()
-        return [self._alarm(row, distance) for row, distance in enumerate(distances, self._rows - values.size)]
+        history = self._values[None]
+        screening = compare(
+            self._times[None],
+            history,
+            smooth=history,
+            lengths=np.array([reference_rows]),
+            # Each row knows only the range of the values up to itself.
+            extremes=(np.minimum.accumulate(history, axis=1), np.maximum.accumulate(history, axis=1)),
+        )
+        distances = np.abs(screening.distance[0, -values.size :]).tolist()
+        return [self._alarm_score(row, distance) for row, distance in enumerate(distances, first_row)]
 
-    def _alarm(self, row: int, distance: float) -> float:
-        """Return the score of a sample.
-
-        `_event` tracks the largest distance from the baseline among the recent samples.
-        """
-        while self._event and self._event[0][0] < row - min(_EVENT_SHARE * row, _LONGEST_EVENT_ROWS):
-            self._event.popleft()
-        highest = self._event[0][1] if self._event else 0.0
-        while self._event and self._event[-1][1] <= distance:
-            self._event.pop()
-        self._event.append((row, distance))
+    def _alarm_score(self, row: int, distance: float) -> float:
+        """Return the score of a sample, which is 0 if it only continues a recent anomaly."""
+        recent_peak = self._recent_peak(row)
+        self._remember(row, distance)
         # A slow rise is never clearly worse than the row before, but must still raise its one alarm.
-        is_news = highest <= THRESHOLD < distance or distance > _CLEARLY_WORSE * highest
-        return distance / (distance + THRESHOLD) if is_news else 0.0
+        crosses_threshold = recent_peak <= THRESHOLD < distance
+        if crosses_threshold or distance > _MIN_WORSENING_FACTOR * recent_peak:
+            return distance / (distance + THRESHOLD)
+        return 0.0
+
+    def _recent_peak(self, row: int) -> float:
+        """Forget the samples before the alarm period that ends at `row`, and return the largest remaining distance."""
+        oldest_row = row - min(_ALARM_PERIOD_SHARE * row, _MAX_ALARM_PERIOD_ROWS)
+        while self._peaks and self._peaks[0][0] < oldest_row:
+            self._peaks.popleft()
+        return self._peaks[0][1] if self._peaks else 0.0
+
+    def _remember(self, row: int, distance: float) -> None:
+        while self._peaks and self._peaks[-1][1] <= distance:
+            self._peaks.pop()
+        self._peaks.append((row, distance))

@@ -1,0 +1,109 @@
+"""Loads `grammar.toml`, and finds its groups of words in a text."""
+
+import re
+from functools import cache, lru_cache
+from pathlib import Path
+from typing import Literal, Self
+
+from pydantic import model_validator
+
+from ...domain.base import Value
+from ...domain.files.toml import load_toml
+
+MeasureKind = Literal[
+    "requests", "errors", "duration", "waiting", "usage", "limit", "backlog", "progress", "state", "restarts", "none"
+]
+
+_BUILT_IN_TAGS = ("counter", "gauge", "distribution", "summary", "failed", "spare", "queued")
+"""The tags that come from the type and the labels of a series, rather than from a group of words."""
+_MIN_PREFIX_LETTERS = 3
+"""A compound is only split after this many letters. Shorter starts are mostly syllables, as in `unblocked`."""
+_MIN_SUFFIX_LETTERS = 5
+"""The known word at its end must be this long. Shorter words end other words by chance, as `age` ends `storage`."""
+_BOUND_PREFIXES = ("dis", "non", "pre", "sub", "mis", "inter", "con")
+"""These change the meaning of the word that follows, so they are not split off."""
+
+
+class Grammar(Value):
+    """The contents of `grammar.toml`, which explains the fields."""
+
+    rules: tuple[tuple[MeasureKind, str], ...]
+    last_rules: tuple[tuple[MeasureKind, str], ...]
+    outcome_labels: str
+    peer_labels: str
+    port_labels: str
+    failure: str
+    other_results: str
+    words: dict[str, str]
+    help_words: dict[str, str]
+
+    @property
+    def groups(self) -> dict[str, str]:
+        """The words of all groups."""
+        return self.words | self.help_words
+
+    @model_validator(mode="after")
+    def _known_tags(self) -> Self:
+        used = {tag for _, tags in (*self.rules, *self.last_rules) for tag in re.findall(r"\w+", tags)}
+        if unknown := used - {*self.groups, *_BUILT_IN_TAGS}:
+            raise ValueError(f"the rules use {', '.join(sorted(unknown))}; add these groups to [words]")
+        return self
+
+
+@cache
+def grammar() -> Grammar:
+    """Return the contents of `grammar.toml`."""
+    return load_toml(Path(__file__).with_name("grammar.toml"), Grammar)
+
+
+@lru_cache(maxsize=4096)
+def groups_in(text: str) -> frozenset[str]:
+    """Return the groups that have a word or a phrase in a text of lower-case words."""
+    words = {word.removesuffix("s") for word in text.split()}
+    candidates = {group for word in words for group in _groups_by_word().get(word, ())}
+    return frozenset(group for group in candidates if groups_pattern((group,)).search(text))
+
+
+@lru_cache(maxsize=4096)
+def split_compound(word: str) -> tuple[str, ...]:
+    """Split words that were written together, such as `tcpconnecttimeouts`, if the last of them is known."""
+    if _is_known(word):
+        return (word,)
+    for position in range(_MIN_PREFIX_LETTERS, len(word) - _MIN_SUFFIX_LETTERS + 1):
+        prefix, suffix = word[:position], word[position:]
+        if _is_known(suffix):
+            return (word,) if prefix in _BOUND_PREFIXES else (*split_compound(prefix), suffix)
+    return (word,)
+
+
+@cache
+def groups_pattern(groups: tuple[str, ...]) -> re.Pattern[str]:
+    """Return a regular expression for the words and phrases of some groups, which prefers the longest."""
+    phrases = (phrase for group in groups for phrase in grammar().groups[group].split())
+    return phrases_pattern(tuple(sorted(phrases, key=len, reverse=True)))
+
+
+@cache
+def phrases_pattern(phrases: tuple[str, ...]) -> re.Pattern[str]:
+    """Return a regular expression for phrases in the notation of `grammar.toml`, in the singular or the plural."""
+    alternatives = "|".join(map(_phrase_regex, phrases))
+    return re.compile(rf"(?<![a-z0-9])(?:{alternatives})(?![a-z0-9])")
+
+
+def _phrase_regex(phrase: str) -> str:
+    anchor = "$" if phrase.endswith("$") else ""
+    return phrase.removesuffix("$").replace("_", " ") + "s?" + anchor
+
+
+def _is_known(word: str) -> bool:
+    return word.removesuffix("s") in _groups_by_word()
+
+
+@cache
+def _groups_by_word() -> dict[str, list[str]]:
+    """Return the groups in which each word occurs, so that a name is matched against only a few of them."""
+    groups: dict[str, list[str]] = {}
+    for group, phrases in grammar().groups.items():
+        for word in re.findall(r"[a-z0-9]+", phrases):
+            groups.setdefault(word.removesuffix("s"), []).append(group)
+    return groups
