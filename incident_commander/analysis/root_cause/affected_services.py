@@ -4,31 +4,27 @@ import re
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Observations
-from ..anomalies.deviations import deviations_seen
+from ..anomalies.deviations import Deviation, deviations_seen
 from ..call_graph import CallGraph, mentioned
 from ..logs.patterns import Pattern
 from ..meaning.metric_kinds import NO_TROUBLE, words_in
+from .resources import SIMULTANEOUS_SECONDS
 
-_PLATFORM = re.compile(
+_PLATFORM_COMPONENT = re.compile(
     r"^(kubelet|kube-[\w-]+|node-controller|cluster-autoscaler|coredns|etcd|karpenter|scheduler|systemd|kernel|"
-    r"chronyd|ntpd|[\w-]+-events|replicaset-controller|deployment-controller|event-exporter|cloudwatch|monitoring|alertmanager|prometheus)$"
+    r"chronyd|ntpd|[\w-]+-events|replicaset-controller|deployment-controller|event-exporter|cloudwatch|monitoring|"
+    r"alertmanager|prometheus)$"
 )
-_CLEAR = 0.3
-_SLACK_SECONDS = 60.0
-
-
-def is_machine(service: ServiceName, observations: Observations) -> bool:
-    """Return whether a name refers to a machine or a platform component rather than a deployed service."""
-    if any(change.kind == "deploy" and change.service == service for change in observations.changes):
-        return False
-    metrics = [words_in(series.metric) for series in observations.metrics if series.service == service]
-    return bool(_PLATFORM.match(service)) or (bool(metrics) and all(words[:1] == ("node",) for words in metrics))
+_MIN_DEVIATION_SCORE = 0.3
+"""The score, in [0, 1], at which a deviation marks its service as affected. A lower value would list noisy services."""
+_MIN_LOG_GROWTH_FACTOR = 3
+"""How many times more frequent than usual an error message must be, so that routine errors do not count."""
 
 
 def affected_services(
     origin: ServiceName,
     since: float,
-    observations: Observations,
+    telemetry: Observations,
     patterns: tuple[Pattern, ...],
     graph: CallGraph,
 ) -> tuple[ServiceName, ...]:
@@ -36,23 +32,41 @@ def affected_services(
 
     A symptom is an abnormal metric, an error log that mentions another service, or a failed call.
     """
-    names = {s.service for s in observations.metrics} | {log.service for log in observations.logs}
-    found: set[ServiceName] = set()
-    for deviation in deviations_seen(observations):
-        busy = deviation.meaning.kind == "saturation" and deviation.capacity is None
-        harmful = deviation.harmful and deviation.meaning.kind not in NO_TROUBLE
-        if busy and deviation.meaning.resource in ("cpu", "memory"):
-            continue
-        if harmful and deviation.score >= _CLEAR and deviation.onset >= since - _SLACK_SECONDS:
-            found.add(deviation.series.service)
-    for pattern in patterns:
-        if any(name != pattern.service for name in mentioned(pattern.example, names)):
-            found.add(pattern.service)
-    for summary in observations.log_summaries:
-        others = any(name != summary.service for name in mentioned(summary.template, names))
-        if others and summary.bad and summary.count >= 3 * max(1, summary.usual):
-            found.add(summary.service)
-    found |= {span.service for span in observations.traces if span.error and span.start.timestamp() >= since}
-    near = {name: hops for hops, name in enumerate((*graph.dependents(origin), *graph.dependencies(origin)))}
-    suffering = {name for name in found if name != origin and not is_machine(name, observations)}
-    return tuple(sorted(suffering, key=lambda name: (near.get(name, len(near)), name)))
+    with_abnormal_metrics = {d.series.service for d in deviations_seen(telemetry) if _shows_impact(d, since)}
+    with_failed_calls = {span.service for span in telemetry.traces if span.error and span.start.timestamp() >= since}
+    with_symptoms = with_abnormal_metrics | with_failed_calls | _logging_errors_about_others(telemetry, patterns)
+    affected = {name for name in with_symptoms if name != origin and not is_machine(name, telemetry)}
+
+    connected = (*graph.dependents(origin), *graph.dependencies(origin))
+    positions = {name: position for position, name in enumerate(connected)}
+    return tuple(sorted(affected, key=lambda name: (positions.get(name, len(positions)), name)))
+
+
+def is_machine(service: ServiceName, telemetry: Observations) -> bool:
+    """Return whether a name refers to a machine or a platform component rather than a deployed service."""
+    if any(change.kind == "deploy" and change.service == service for change in telemetry.changes):
+        return False
+    if _PLATFORM_COMPONENT.match(service):
+        return True
+    metrics = [series.metric for series in telemetry.metrics if series.service == service]
+    return bool(metrics) and all(words_in(metric)[:1] == ("node",) for metric in metrics)
+
+
+def _shows_impact(deviation: Deviation, since: float) -> bool:
+    """Return whether a deviation is a clear problem that began with the incident."""
+    meaning = deviation.meaning
+    if not deviation.harmful or meaning.kind in NO_TROUBLE:
+        return False
+    if meaning.kind == "saturation" and meaning.resource in ("cpu", "memory") and deviation.capacity is None:
+        return False  # Without a known limit, higher usage only shows that the service is busier.
+    return deviation.score >= _MIN_DEVIATION_SCORE and deviation.onset >= since - SIMULTANEOUS_SECONDS
+
+
+def _logging_errors_about_others(telemetry: Observations, patterns: tuple[Pattern, ...]) -> set[ServiceName]:
+    """Return the services whose new or more frequent errors mention another service."""
+    errors = [(pattern.service, pattern.example) for pattern in patterns]
+    for summary in telemetry.log_summaries:
+        if summary.bad and summary.count >= _MIN_LOG_GROWTH_FACTOR * max(1, summary.usual):
+            errors.append((summary.service, summary.template))
+    names = {series.service for series in telemetry.metrics} | {record.service for record in telemetry.logs}
+    return {service for service, message in errors if set(mentioned(message, names)) - {service}}

@@ -5,18 +5,23 @@ from dataclasses import dataclass
 import numpy as np
 
 from ...domain.findings import FaultKind
-from ...domain.telemetry import AlertSignal, FloatArray
+from ...domain.telemetry import AlertSignal, FloatArray, MetricSeries
 from ..anomalies.deviations import clean, deviation_of_each
 from ..meaning.metric_kinds import words_in
 from ..weights import fault_named
 from ..words import amount, quoted
 
-_LONG_SECONDS = 240.0
-"""The minimum time that a metric must have been past its threshold when its alert fires in order to count as steady.
+_MIN_STEADY_SECONDS = 240.0
+"""A metric counts as steady only if its samples begin this long before its alert. Less data could hide a change."""
+_MIN_LEAD_IN_SECONDS = 120.0
+"""A threshold crossing dates the problem only if it is this long after the data begins.
 
-A steady metric must also have been past the threshold since its first sample.
+An earlier crossing may only be the start of the data.
 """
-_MOST_READ = 300
+_MAX_CLASSIFIED_CHARACTERS = 300
+"""How much of a text is searched for a kind of fault. An alert usually states its subject first."""
+_MAX_QUOTED_NAME_CHARACTERS = 80
+_MAX_QUOTED_TEXT_CHARACTERS = 160
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,27 +48,36 @@ class ReadAlert:
 def read_alert(alert: AlertSignal, data_begins: float, is_queue: bool = False) -> ReadAlert:
     """Interpret an alert.
 
-    `data_begins` is the time of the earliest sample of any metric, in seconds since the epoch.
+    Args:
+        data_begins: The time of the earliest sample of any metric, in seconds since the epoch.
+        is_queue: Whether the alerting service is a queue.
     """
-    fault, subject = _reported(alert, is_queue), f"The alert {quoted(alert.name, 80)}" if alert.name else "An alert"
-    fired = f"{subject} fired at {alert.fired_at:%H:%M} UTC"
+    fault = _reported_fault(alert, is_queue)
     series = alert.series
-    times, values = clean(series.timestamps, series.values) if series else (np.empty(0), np.empty(0))
-    if series is None or not values.size:
-        said = f"{fired}: {quoted(alert.text, 160)}." if alert.text else f"{fired}."
-        return ReadAlert(alert, fault, None, None, False, f"{fired}. {alert.finding}" if alert.finding else said)
-    (moved,) = deviation_of_each((series,))
-    onset = moved.onset if moved is not None and moved.ongoing else None
-    beyond = beyond_threshold(alert, values)
-    if onset is None and beyond is not None and beyond[-1]:
-        # The last crossing; a series such as an error ratio may not exist before it.
-        crossed = float(times[np.flatnonzero(~beyond)[-1] + 1]) if not beyond.all() else float(times[0])
-        onset = crossed if crossed > data_begins + max(series.reach, _LONG_SECONDS / 2) else None
-    is_beyond = None if beyond is None else bool(beyond[-1])
-    is_steady = bool(is_beyond) and onset is None and times[0] < alert.fired_at.timestamp() - _LONG_SECONDS
-    limit = "" if alert.threshold is None else f", and its threshold is {amount(alert.threshold, series.unit)}"
-    said = alert.finding or f"Its value is {amount(float(values[-1]), series.unit)}{limit}."
-    return ReadAlert(alert, fault, onset, is_beyond, is_steady, f"{fired}. {said}")
+    if series is None:
+        return _without_samples(alert, fault)
+    times, values = clean(series.timestamps, series.values)
+    if not values.size:
+        return _without_samples(alert, fault)
+
+    breaches = beyond_threshold(alert, values)
+    is_beyond = None if breaches is None else bool(breaches[-1])
+    onset = _anomaly_onset(series)
+    if onset is None and breaches is not None and is_beyond:
+        crossed_at = _last_crossing(times, breaches)
+        if crossed_at > data_begins + max(series.reach, _MIN_LEAD_IN_SECONDS):
+            onset = crossed_at
+
+    has_long_history = times[0] < alert.fired_at.timestamp() - _MIN_STEADY_SECONDS
+    details = alert.finding or _describe_value(alert, float(values[-1]), series.unit)
+    return ReadAlert(
+        alert=alert,
+        fault=fault,
+        onset=onset,
+        is_beyond=is_beyond,
+        is_steady=bool(is_beyond) and onset is None and has_long_history,
+        sentence=f"{_describe_firing(alert)}. {details}",
+    )
 
 
 def beyond_threshold(alert: AlertSignal, values: FloatArray) -> np.ndarray | None:
@@ -73,17 +87,66 @@ def beyond_threshold(alert: AlertSignal, values: FloatArray) -> np.ndarray | Non
     return values >= alert.threshold if alert.direction == "above" else values <= alert.threshold
 
 
-def _reported(alert: AlertSignal, is_queue: bool) -> FaultKind:
+def _without_samples(alert: AlertSignal, fault: FaultKind) -> ReadAlert:
+    """Interpret an alert whose metric could not be read."""
+    firing = _describe_firing(alert)
+    if alert.finding:
+        sentence = f"{firing}. {alert.finding}"
+    elif alert.text:
+        sentence = f"{firing}: {quoted(alert.text, _MAX_QUOTED_TEXT_CHARACTERS)}."
+    else:
+        sentence = f"{firing}."
+    return ReadAlert(alert=alert, fault=fault, onset=None, is_beyond=None, is_steady=False, sentence=sentence)
+
+
+def _anomaly_onset(series: MetricSeries) -> float | None:
+    """Return when the series' ongoing anomaly began, or None if it has none."""
+    (deviation,) = deviation_of_each((series,))
+    return deviation.onset if deviation is not None and deviation.ongoing else None
+
+
+def _last_crossing(times: FloatArray, breaches: np.ndarray) -> float:
+    """Return when a series that is now past its threshold last crossed it."""
+    if breaches.all():
+        # A series such as an error ratio may not exist until the problem begins.
+        return float(times[0])
+    last_normal = np.flatnonzero(~breaches)[-1]
+    return float(times[last_normal + 1])
+
+
+def _describe_firing(alert: AlertSignal) -> str:
+    subject = f"The alert {quoted(alert.name, _MAX_QUOTED_NAME_CHARACTERS)}" if alert.name else "An alert"
+    return f"{subject} fired at {alert.fired_at:%H:%M} UTC"
+
+
+def _describe_value(alert: AlertSignal, value: float, unit: str) -> str:
+    if alert.threshold is None:
+        return f"Its value is {amount(value, unit)}."
+    return f"Its value is {amount(value, unit)}, and its threshold is {amount(alert.threshold, unit)}."
+
+
+def _reported_fault(alert: AlertSignal, is_queue: bool) -> FaultKind:
     """Infer the kind of fault that an alert reports.
 
     The alert's name is tried first, then the metrics in its rule, and finally its text, which is the least reliable.
     """
-    own = set(words_in(alert.service or ""))
-    for text in (alert.name, " ".join(alert.metrics), alert.text.replace(alert.service or "\0", "")):
-        words = words_in(text[:_MOST_READ])
-        # In `CacheServiceDown` of cache-service, `cache` is a name and not the resource.
-        named = len(own) > 1 and own <= set(words)
-        if fault := fault_named("alerts", " ".join(word for word in words if not (named and word in own))):
+    service_words = set(words_in(alert.service or ""))
+    description = alert.text.replace(alert.service or "", "")
+    for text in (alert.name, " ".join(alert.metrics), description):
+        if fault := fault_named("alerts", _without_service_name(text, service_words)):
             return fault
-    # What else grows beyond a limit in a queue is its content, whatever the exporter calls it.
-    return "queue_backlog" if is_queue and alert.direction == "above" else "unknown"
+    # Whatever the exporter calls the metric, the thing that grows past a limit in a queue is its content.
+    if is_queue and alert.direction == "above":
+        return "queue_backlog"
+    return "unknown"
+
+
+def _without_service_name(text: str, service_words: set[str]) -> str:
+    """Return the words of a text, without a service name that consists of several words.
+
+    In the alert `CacheServiceDown` of cache-service, `cache` is part of a name and does not refer to the resource.
+    """
+    words = words_in(text[:_MAX_CLASSIFIED_CHARACTERS])
+    if len(service_words) > 1 and service_words <= set(words):
+        return " ".join(word for word in words if word not in service_words)
+    return " ".join(words)

@@ -12,9 +12,10 @@ from ..meaning.metric_kinds import Resource, meaning_of, words_in
 
 SIMULTANEOUS_SECONDS = 60.0
 """Onsets within this many seconds are treated as simultaneous, to allow for scraping, smoothing and propagation."""
-
-GROWN, SURGE = 1.25, 1.6
-"""The growth factors at which traffic exceeds its normal variation (`GROWN`) and counts as a surge (`SURGE`)."""
+GROWN = 1.25
+"""The growth factor at which traffic exceeds its normal variation."""
+SURGE = 1.6
+"""The growth factor at which traffic counts as a surge, which can overload a service that was sized for less."""
 WAITING: frozenset[Resource] = frozenset(("pool", "queue"))
 """The resources that fill up when a service is waiting for another service."""
 FAULT_OF_RESOURCE: dict[Resource, FaultKind] = {
@@ -24,10 +25,46 @@ FAULT_OF_RESOURCE: dict[Resource, FaultKind] = {
     "pool": "connection_pool_exhaustion",
     "disk": "disk_full",
 }
-_USED_UP = 0.88
+
+_DATA_STORES: frozenset[ServiceKind] = frozenset(("database", "cache", "queue", "storage"))
+_FILE_HANDLE_WORDS = frozenset(("fds", "handles"))
+
+_FULL_IMPACT_FAILED_SHARE = 0.02
+"""The share of failed requests that counts as full customer impact. It is far above a usual error budget."""
+_SYMPTOMS_ONLY_IMPACT = 0.7
+"""The impact of clear symptoms while no request has failed. It is high, because failures are likely to follow."""
+_FAILURES_ONLY_IMPACT = 0.5
+"""The impact of failed requests while no metric shows a symptom. It is lower, because nothing confirms them."""
+
+_WAIT_DECAY_SECONDS = 2 * SIMULTANEOUS_SECONDS
+"""The time constant with which a dependency's symptom stops explaining a full pool, the later it began."""
+_UNKNOWN_CAPACITY_WEIGHT = 0.6
+"""The weight of rising usage when the capacity is unknown, so that the resource may still have room."""
+_MIN_PRESSURE_USAGE = 0.5
+"""A resource that uses less than this share of its capacity has ample room."""
+_PRESSURE_USAGE_RANGE = 0.35
+"""The further share of the capacity over which the evidence grows to its maximum. Queueing is severe by then."""
+
+_MIN_FULL_USAGE = 0.88
 """A resource counts as full throughout the window if its median usage is at least this share of its capacity."""
-_ABOUT_TO = 0.7
-_JUMP_SECONDS = 45.0
+_MIN_USAGE_SAMPLES = 3
+"""With fewer samples, a single outlier would move the median."""
+_MIN_BASELINE = 1e-9
+"""Replaces a baseline of zero in a division."""
+_MIN_SHARE_OF_STRONGEST = 0.6
+"""A deviation can date a problem only if it has this share of the strongest one's weight. Weaker ones may be noise."""
+
+_JUMP_START_SHARE = 0.2
+"""The share of a rise below which a metric is still at its baseline, allowing for noise."""
+_JUMP_END_SHARE = 0.8
+"""The share of a rise at which a metric has reached its new level, allowing for noise."""
+_MAX_JUMP_SECONDS = 45.0
+"""The longest rise that counts as a jump. It is three samples at the common scrape interval of 15 seconds."""
+
+
+def is_symptom(deviation: Deviation) -> bool:
+    """Return whether a deviation is something that callers notice: latency, errors or lost availability."""
+    return deviation.meaning.kind in ("latency", "errors", "availability")
 
 
 def harm_now(deviations: tuple[Deviation, ...], impact: Impact | None) -> float:
@@ -38,22 +75,21 @@ def harm_now(deviations: tuple[Deviation, ...], impact: Impact | None) -> float:
     symptoms = max((d.score for d in deviations if is_symptom(d) and d.harmful_now), default=0.0)
     if impact is None:
         return symptoms
-    # Symptoms without failed requests are about to affect customers; the reverse has its symptoms elsewhere.
-    lost = min(1.0, impact.failed_share / 0.02)
-    return max(symptoms * (_ABOUT_TO + (1.0 - _ABOUT_TO) * lost), 0.5 * lost)
+    failures = min(1.0, impact.failed_share / _FULL_IMPACT_FAILED_SHARE)
+    symptom_weight = _SYMPTOMS_ONLY_IMPACT + (1.0 - _SYMPTOMS_ONLY_IMPACT) * failures
+    return max(symptoms * symptom_weight, _FAILURES_ONLY_IMPACT * failures)
 
 
-def fault_shown(deviation: Deviation, kind: ServiceKind, found: tuple[Deviation, ...]) -> FaultKind:
+def fault_shown(deviation: Deviation, kind: ServiceKind, deviations: tuple[Deviation, ...]) -> FaultKind:
     """Return the kind of fault that a service's exhausted resource indicates.
 
     By the utilisation law (Denning & Buzen 1978, U = X S), a service that uses more CPU without more requests has
     become slower. A data store has no releases that could explain this, so the fault is attributed to its machine.
     """
-    fault = fault_of(deviation)
-    keeps_data = kind in ("database", "cache", "queue", "storage")
-    if deviation.meaning.resource == "cpu" and keeps_data and traffic_factor(deviation.series.service, found) < GROWN:
+    is_busy_store = deviation.meaning.resource == "cpu" and kind in _DATA_STORES
+    if is_busy_store and traffic_factor(deviation.series.service, deviations) < GROWN:
         return "node_failure"
-    return fault
+    return fault_of(deviation)
 
 
 def fault_of(deviation: Deviation) -> FaultKind:
@@ -61,78 +97,92 @@ def fault_of(deviation: Deviation) -> FaultKind:
 
     Exhausted file handles count as a resource leak rather than a full pool.
     """
-    if deviation.meaning.resource == "pool" and {"fds", "handles"} & set(words_in(deviation.series.metric)):
+    resource = deviation.meaning.resource
+    if resource == "pool" and not _FILE_HANDLE_WORDS.isdisjoint(words_in(deviation.series.metric)):
         return "resource_leak"
-    return FAULT_OF_RESOURCE.get(deviation.meaning.resource, "unknown")
+    return FAULT_OF_RESOURCE.get(resource, "unknown")
 
 
-def waits_for_callee(deviation: Deviation, found: tuple[Deviation, ...], callees: tuple[ServiceName, ...]) -> float:
+def waits_for_callee(
+    deviation: Deviation, deviations: tuple[Deviation, ...], callees: tuple[ServiceName, ...]
+) -> float:
     """Return how much a slow or failing dependency explains a caller's exhausted pool or queue, in [0, 1]."""
     if deviation.meaning.resource not in WAITING:
         return 0.0
-    return max(
-        (
-            min(1.0, d.score) * math.exp(-max(0.0, d.onset - deviation.onset) / (2 * SIMULTANEOUS_SECONDS))
-            for d in found
-            if d.series.service in callees and is_symptom(d) and d.harmful_now
-        ),
-        default=0.0,
-    )
+    symptoms = [d for d in deviations if d.series.service in callees and is_symptom(d) and d.harmful_now]
+
+    def explained_share(symptom: Deviation) -> float:
+        delay_seconds = max(0.0, symptom.onset - deviation.onset)
+        return min(1.0, symptom.score) * math.exp(-delay_seconds / _WAIT_DECAY_SECONDS)
+
+    return max(map(explained_share, symptoms), default=0.0)
 
 
 def own_strength(deviation: Deviation) -> float:
     """Return how clearly a deviation shows that its own service has exhausted a resource, in [0, 1]."""
     if deviation.meaning.kind == "limit":
-        if deviation.meaning.remaining and deviation.excursion.baseline > 0:
-            return deviation.score * _nearly_full(1.0 - deviation.excursion.extreme / deviation.excursion.baseline)
-        return deviation.score if deviation.harmful else 0.0
+        return _limit_strength(deviation)
     if deviation.meaning.kind != "saturation" or not deviation.harmful:
         return 0.0
     fullness = deviation.fullness
     if fullness is None:
-        return 0.6 * deviation.score
-    return deviation.score * _nearly_full(fullness)
+        return _UNKNOWN_CAPACITY_WEIGHT * deviation.score
+    return deviation.score * _pressure(fullness)
+
+
+def _limit_strength(deviation: Deviation) -> float:
+    """Return `own_strength` for a metric that counts what is left of a limit, or how often the limit was hit."""
+    excursion = deviation.excursion
+    if deviation.meaning.remaining and excursion.baseline > 0:
+        used_share = 1.0 - excursion.extreme / excursion.baseline
+        return deviation.score * _pressure(used_share)
+    return deviation.score if deviation.harmful else 0.0
+
+
+def _pressure(used_share: float) -> float:
+    """Return how close a resource is to being exhausted, in [0, 1]."""
+    return min(1.0, max(0.0, (used_share - _MIN_PRESSURE_USAGE) / _PRESSURE_USAGE_RANGE))
 
 
 def nearly_used_up(series: MetricSeries) -> Resource | None:
     """Return the resource that a series shows to be nearly exhausted throughout, or None."""
-    meaning, (_, values) = meaning_of(series.metric, series.unit), clean(series.timestamps, series.values)
-    if meaning.kind != "saturation" or meaning.resource == "none" or values.size < 3:
+    meaning = meaning_of(series.metric, series.unit)
+    if meaning.kind != "saturation" or meaning.resource == "none":
         return None
-    capacity, level = meaning.capacity(series.unit, float(values.max())), float(np.median(values))
-    is_full = capacity is not None and _USED_UP * capacity <= level <= capacity and values[-1] >= _USED_UP * level
-    return meaning.resource if is_full else None
+    _, values = clean(series.timestamps, series.values)
+    if values.size < _MIN_USAGE_SAMPLES:
+        return None
+    capacity = meaning.capacity(series.unit, float(values.max()))
+    if capacity is None:
+        return None
+    usage = float(np.median(values))
+    was_full = _MIN_FULL_USAGE * capacity <= usage <= capacity
+    is_still_full = values[-1] >= _MIN_FULL_USAGE * usage
+    return meaning.resource if was_full and is_still_full else None
 
 
-def _nearly_full(used: float) -> float:
-    return min(1.0, max(0.0, (used - 0.5) / 0.35))
+def traffic_factor(service: ServiceName, deviations: tuple[Deviation, ...]) -> float:
+    """Return a service's current traffic as a multiple of its usual traffic, or 1 if its traffic is normal."""
+    changes = (d for d in deviations if d.series.service == service and d.meaning.kind == "traffic" and d.ongoing)
+    return max(map(growth_factor, changes), default=1.0)
 
 
-def is_symptom(deviation: Deviation) -> bool:
-    return deviation.meaning.kind in ("latency", "errors", "availability")
+def growth_factor(deviation: Deviation) -> float:
+    """Return a metric's current value as a multiple of its usual value."""
+    return abs(deviation.excursion.latest) / max(abs(deviation.excursion.baseline), _MIN_BASELINE)
 
 
-def traffic_factor(service: ServiceName, found: tuple[Deviation, ...]) -> float:
-    return max(
-        (
-            abs(d.excursion.latest) / max(abs(d.excursion.baseline), 1e-9)
-            for d in found
-            if d.series.service == service and d.meaning.kind == "traffic" and d.ongoing
-        ),
-        default=1.0,
-    )
-
-
-def onset_of(own: tuple[Deviation, ...]) -> float:
+def onset_of(deviations: tuple[Deviation, ...]) -> float:
     """Return when the most important of a service's deviations began, in seconds since the epoch.
 
-    `own` must not be empty. Weak deviations are ignored, even if they began earlier. A resource's absolute usage is
-    also ignored if another metric gives its utilisation.
+    `deviations` must not be empty. Weak deviations are ignored, even if they began earlier. A resource's absolute usage
+    is also ignored if another metric gives its utilisation.
     """
-    told = {d.meaning.resource for d in own if d.capacity is not None} - {"none"}
-    telling = [d for d in own if d.capacity is not None or d.meaning.resource not in told] or list(own)
-    weights = [max(d.score, own_strength(d)) for d in telling]
-    return min(d.onset for d, weight in zip(telling, weights, strict=True) if weight >= 0.6 * max(weights))
+    with_utilisation = {d.meaning.resource for d in deviations if d.capacity is not None} - {"none"}
+    relevant = [d for d in deviations if d.capacity is not None or d.meaning.resource not in with_utilisation]
+    weights = [max(d.score, own_strength(d)) for d in relevant]
+    min_weight = _MIN_SHARE_OF_STRONGEST * max(weights)
+    return min(d.onset for d, weight in zip(relevant, weights, strict=True) if weight >= min_weight)
 
 
 def jumped(deviation: Deviation) -> bool:
@@ -142,7 +192,11 @@ def jumped(deviation: Deviation) -> bool:
     """
     times, values = clean(deviation.series.timestamps, deviation.series.values)
     excursion = deviation.excursion
-    share = (values - excursion.baseline) / ((excursion.extreme - excursion.baseline) or 1.0)
-    top = int(np.argmax(share >= 0.8))
-    below = np.flatnonzero(share[:top] < 0.2)
-    return bool(below.size) and (below[-1] == top - 1 or float(times[top] - times[int(below[-1])]) <= _JUMP_SECONDS)
+    height = (excursion.extreme - excursion.baseline) or 1.0
+    progress = (values - excursion.baseline) / height
+    end = int(np.argmax(progress >= _JUMP_END_SHARE))
+    at_baseline = np.flatnonzero(progress[:end] < _JUMP_START_SHARE)
+    if not at_baseline.size:
+        return False
+    start = int(at_baseline[-1])
+    return start == end - 1 or float(times[end] - times[start]) <= _MAX_JUMP_SECONDS

@@ -36,8 +36,8 @@ def company(added_ms: dict[ServiceName, float]) -> list[MetricSeries]:
 def test_blames_the_deepest_service_that_explains_its_callers() -> None:
     origin = observed_origin(company({EDGE: 200, API: 200, DB: 200}), GRAPH, EDGE, ONSET, END)
     assert origin is not None
-    assert origin.harm == "latency"
-    assert origin.found.suspects[0].node == DB
+    assert origin.symptom == "latency"
+    assert origin.localisation.suspects[0].node == DB
     assert origin.clues[DB].strength > 0.4 > 0 > origin.clues[API].strength
     assert origin.clues[OTHER].strength < 0
     assert "rose from 10 ms to 2" in origin.clues[DB].what
@@ -46,14 +46,14 @@ def test_blames_the_deepest_service_that_explains_its_callers() -> None:
 def test_blames_the_middle_where_what_it_calls_is_well() -> None:
     origin = observed_origin(company({EDGE: 200, API: 200}), GRAPH, EDGE, ONSET, END)
     assert origin is not None
-    assert next(suspect.node for suspect in origin.found.suspects) == API
+    assert next(suspect.node for suspect in origin.localisation.suspects) == API
 
 
 def test_has_no_clue_in_normal_times() -> None:
     origin = observed_origin(company({}), GRAPH, EDGE, ONSET, END)
     assert origin is not None
     assert origin.clues == {}
-    assert not origin.found.suspects
+    assert not origin.localisation.suspects
 
 
 @pytest.mark.parametrize("unit", ["percent", "ratio"])
@@ -67,8 +67,8 @@ def test_reads_errors_and_availability_alike(unit: str, availability: bool) -> N
         metrics.append(series(name, "availability" if availability else "error_rate", unit, values))
     origin = observed_origin(metrics, GRAPH, EDGE, ONSET, END)
     assert origin is not None
-    assert origin.harm == "errors"
-    assert origin.found.suspects[0].node == DB
+    assert origin.symptom == "errors"
+    assert origin.localisation.suspects[0].node == DB
 
 
 def test_counted_errors_are_divided_by_the_traffic() -> None:
@@ -78,7 +78,7 @@ def test_counted_errors_are_divided_by_the_traffic() -> None:
         metrics.append(series(name, "requests", "per_second", level(50, N, 95 + i)))
     origin = observed_origin(metrics, GRAPH, EDGE, ONSET, END)
     assert origin is not None
-    assert origin.found.suspects[0].node == API
+    assert origin.localisation.suspects[0].node == API
 
 
 def test_says_nothing_without_metrics_of_the_alerting_service_or_rows_before_the_onset() -> None:
@@ -97,7 +97,7 @@ def test_stands_gaps_and_series_on_other_clocks() -> None:
     ]
     origin = observed_origin(thinned, GRAPH, EDGE, ONSET, END)
     assert origin is not None
-    assert origin.found.suspects[0].node == DB
+    assert origin.localisation.suspects[0].node == DB
 
 
 @pytest.mark.parametrize(

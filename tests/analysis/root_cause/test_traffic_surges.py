@@ -10,11 +10,11 @@ from hypothesis import strategies as st
 
 from incident_commander.analysis.call_graph import call_graph
 from incident_commander.analysis.clues import Passing
-from incident_commander.analysis.root_cause.lead_rules.entry_points import behind, edges
+from incident_commander.analysis.root_cause.lead_rules.entry_points import edge_services, services_behind
+from incident_commander.analysis.root_cause.lead_rules.rises import rise_of
 from incident_commander.analysis.root_cause.lead_rules.traffic_surges import (
     passing_crowd,
     passing_job,
-    rise_of,
     suddenness,
 )
 from incident_commander.analysis.root_cause.leads import leads_in
@@ -127,14 +127,14 @@ def test_where_requests_come_in_is_seen_without_a_topology() -> None:
     counted = series("edge", "new_source_ratio", "ratio", level(0.07, N, 4))
     blind = replace(observe([*crowd(2.0), counted]), topology=Topology())
     graph = call_graph(blind)
-    assert edges(blind, graph) == ("edge",)
-    assert behind(ServiceName("edge"), blind, graph) == ("orders", "search")
+    assert edge_services(blind, graph) == ("edge",)
+    assert services_behind(ServiceName("edge"), blind, graph) == ("orders", "search")
     assert [each.service for each in leads_in(blind).passing] == ["search"]
 
 
 def test_without_anything_that_tells_who_calls_whom_nothing_is_an_edge() -> None:
     blind = replace(observe(crowd(2.0)), topology=Topology())
-    assert edges(blind, call_graph(blind)) == ()
+    assert edge_services(blind, call_graph(blind)) == ()
 
 
 @pytest.mark.parametrize(("since", "stayed"), [(300, True), (385, False)])

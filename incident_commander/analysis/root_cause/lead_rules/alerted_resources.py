@@ -4,13 +4,16 @@ A resource is suspected if an alert is about it, if it is exhausted, or if the m
 it.
 """
 
+import math
 from collections.abc import Iterator
 
 import numpy as np
 
 from ....domain.base import ServiceName
 from ....domain.findings import FaultKind
+from ....domain.telemetry import MetricSeries
 from ....domain.texts.wording import metric_of
+from ...anomalies.shifts import Shift
 from ...clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead, Passing
 from ...meaning.metric_kinds import meaning_of
 from ...observations import observation_kind
@@ -20,16 +23,22 @@ from ..alerts import ReadAlert
 from ..reading import IncidentReading
 from ..registry import lead_rule, shared_lead_rule
 from ..resources import FAULT_OF_RESOURCE, fault_of, jumped, nearly_used_up
-from .stopped_services import starts_again
+from .stopped_services import is_restarting_for_release
 
-_OFTEN_EFFECTS: frozenset[FaultKind] = frozenset(
+_OFTEN_SIDE_EFFECTS: frozenset[FaultKind] = frozenset(
     ("overload", "memory_leak", "connection_pool_exhaustion", "service_down")
 )
 """The kinds of fault whose alerts are as likely to report a side effect as to report the root cause."""
-_RESTARTS = 2.0
+_GRADUAL_FAULTS: frozenset[FaultKind] = frozenset(("disk_full", "memory_leak"))
+"""The kinds of fault that build up over time, so that a sudden jump suggests a measurement error."""
+_RESTART_LOG_ODDS = 2.0
 """The natural log-odds that a service that has just stopped for a release will recover by itself."""
-_GREW = 3.0
-"""The minimum ratio of a discovered metric's growth to traffic growth for the metric to suggest a kind of fault."""
+_ALWAYS_FULL_CONCERN = 0.5
+"""The severity, in [0, 1], of a resource that is always full. It has no headroom, but it is not getting worse."""
+_MIN_HELD_GROWTH_FACTOR = 3.0
+"""How much the number of connections that are idle in a transaction must grow. A few of them are normal."""
+_MAX_STALLED_RATE_FACTOR = 1 / 3
+"""A consumer has stalled if one of its rates fell below this share of its usual value."""
 
 
 @shared_lead_rule
@@ -38,64 +47,83 @@ def alert_on_resource(reading: IncidentReading) -> Iterator[Lead | Passing]:
 
     For an alert about a queue, the queue's consumers are suggested.
     """
-    seen = reading.telemetry
-    for each in {(a.alert.service, a.fault): a for a in reversed(reading.alerts)}.values():
-        service = each.alert.service or _on_machine(each, reading)
-        if service is None or each.fault == "unknown" or not _is_borne_out(each, service, reading):
+    first_alerts = {(alert.alert.service, alert.fault): alert for alert in reversed(reading.alerts)}
+    for alert in first_alerts.values():
+        service = alert.alert.service or _component_on_machine(alert, reading)
+        if service is None or alert.fault == "unknown":
             continue
-        onset = each.onset or each.alert.fired_at.timestamp()
-        if each.fault == "service_down" and starts_again(service, onset, seen.window.end.timestamp(), seen.changes):
-            yield Passing(service, Clue("changes", f"{service} is restarting for a release.", _RESTARTS))
-            continue
-        strength = SUPPORTING if each.fault in _OFTEN_EFFECTS else DECISIVE
-        waiting = tuple(
-            f.about for f in reading.observations if (f.kind, f.source) == ("backlog", service) and f.about != service
-        )
-        subjects = each.fault == "queue_backlog" and (reading.consumers(service) or waiting)
-        for subject in subjects or (service,):
-            clue = Clue("alerts", each.sentence, strength / len(subjects or (service,)) ** 0.5, onset)
-            yield Lead(subject, each.fault, onset, (clue,), strength)
+        if _metrics_agree_with(alert, service, reading):
+            yield from _leads_from_alert(alert, service, reading)
 
 
-def _on_machine(alert: ReadAlert, reading: IncidentReading) -> ServiceName | None:
+def _component_on_machine(alert: ReadAlert, reading: IncidentReading) -> ServiceName | None:
     """Return the component in which a machine's series show the fault that the machine's alert reports."""
     machine = reading.components.machine_at(alert.alert.labels)
-    return next(
-        (
-            f.about
-            for f in reading.observations
-            if f.source == machine and alert.fault in observation_kind(f.kind).faults
-        ),
-        None,
-    )
+    for observation in reading.observations:
+        if observation.source == machine and alert.fault in observation_kind(observation.kind).faults:
+            return observation.about
+    return None
 
 
-def _is_borne_out(alert: ReadAlert, service: ServiceName, reading: IncidentReading) -> bool:
+def _metrics_agree_with(alert: ReadAlert, service: ServiceName, reading: IncidentReading) -> bool:
     """Return whether the metrics are consistent with an alert.
 
     They are inconsistent if the resource is back to normal, or if its metric jumped suddenly while no service has
     symptoms.
     """
-    moved = [d for d in reading.harmful if d.series.service == service]
-    moved = [d for d in moved if fault_of(d) == alert.fault]
-    if alert.fault in ("disk_full", "memory_leak") and not reading.symptomatic and any(map(jumped, moved)):
+    deviations = [d for d in reading.harmful if d.series.service == service and fault_of(d) == alert.fault]
+    if alert.fault in _GRADUAL_FAULTS and not reading.symptomatic and any(map(jumped, deviations)):
         return False
     if alert.is_beyond is not None:
         return alert.is_beyond
-    measured = {meaning_of(each.metric, each.unit).resource for each in reading.series.get(service, ())}
-    return bool(moved) or all(FAULT_OF_RESOURCE.get(resource) != alert.fault for resource in measured)
+    if deviations:
+        return True
+    # No metric is abnormal. That contradicts the alert only if the resource is measured.
+    measured = {meaning_of(series.metric, series.unit).resource for series in reading.series.get(service, ())}
+    return all(FAULT_OF_RESOURCE.get(resource) != alert.fault for resource in measured)
+
+
+def _leads_from_alert(alert: ReadAlert, service: ServiceName, reading: IncidentReading) -> Iterator[Lead | Passing]:
+    onset = alert.onset or alert.alert.fired_at.timestamp()
+    if alert.fault == "service_down" and is_restarting_for_release(service, onset, reading.telemetry):
+        yield Passing(service, Clue("changes", f"{service} is restarting for a release.", _RESTART_LOG_ODDS))
+        return
+    strength = SUPPORTING if alert.fault in _OFTEN_SIDE_EFFECTS else DECISIVE
+    suspects = _responsible_for_backlog(service, reading) if alert.fault == "queue_backlog" else (service,)
+    # The more suspects share one alert, the less it says about each of them.
+    clue = Clue("alerts", alert.sentence, strength / math.sqrt(len(suspects)), onset)
+    for suspect in suspects:
+        yield Lead(suspect, alert.fault, onset, (clue,), concern=strength)
+
+
+def _responsible_for_backlog(queue: ServiceName, reading: IncidentReading) -> tuple[ServiceName, ...]:
+    """Return a queue's consumers, or else the components that its backlog is waiting for, or else the queue itself."""
+    if consumers := reading.consumers(queue):
+        return consumers
+    backlogs = (each for each in reading.observations if each.kind == "backlog" and each.source == queue)
+    return tuple(backlog.about for backlog in backlogs if backlog.about != queue) or (queue,)
 
 
 @shared_lead_rule
 def growing_queue(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest the consumers of a growing queue as the cause."""
-    for d in {d.series.service: d for d in reversed(reading.abnormal) if d.meaning.resource == "queue"}.values():
-        for consumer in reading.consumers(d.series.service):
-            clues = [Clue("metrics", f"{sentence(d)} {consumer} consumes this queue.", STRONG * d.score, d.onset)]
-            idle = [s for s in reading.shifts if s.series.service == consumer and s.factor < 1 / _GREW]
-            idle = [s for s in idle if s.series.unit == "per_second"]
-            clues += [Clue("metrics", shift.sentence, SUPPORTING) for shift in idle[:1]]
-            yield Lead(consumer, "queue_backlog", d.onset, tuple(clues), 0.0)
+    largest_backlogs = {d.series.service: d for d in reversed(reading.abnormal) if d.meaning.resource == "queue"}
+    for queue, backlog in largest_backlogs.items():
+        for consumer in reading.consumers(queue):
+            what = f"{sentence(backlog)} {consumer} consumes this queue."
+            clues = [Clue("metrics", what, STRONG * backlog.score, backlog.onset)]
+            if stall := _stalled_rate(consumer, reading):
+                clues.append(Clue("metrics", stall.sentence, SUPPORTING))
+            yield Lead(consumer, "queue_backlog", backlog.onset, tuple(clues), concern=0.0)
+
+
+def _stalled_rate(consumer: ServiceName, reading: IncidentReading) -> Shift | None:
+    """Return the clearest drop in any rate of a consumer, or None."""
+    for shift in reading.shifts:
+        is_consumer_rate = shift.series.service == consumer and shift.series.unit == "per_second"
+        if is_consumer_rate and shift.factor < _MAX_STALLED_RATE_FACTOR:
+            return shift
+    return None
 
 
 @lead_rule
@@ -104,31 +132,51 @@ def always_full(reading: IncidentReading) -> Iterator[Lead]:
 
     Memory is excluded, because caches and heaps fill it by design.
     """
-    moved = {d.series for d in reading.harmful}
-    for series in (each for service in reading.alerting for each in reading.series.get(service, ())):
-        if series not in moved and (resource := nearly_used_up(series)) and resource != "memory":
-            level = amount(float(np.nanmedian(series.values)), series.unit)
-            what = f"{metric_of(series.metric, series.service)} has been near {level} for the whole period."
-            since = float(series.timestamps[0])
-            yield Lead(series.service, FAULT_OF_RESOURCE[resource], since, (Clue("metrics", what, STRONG),), 0.5)
+    changed = {d.series for d in reading.harmful}
+    for service in reading.alerting:
+        for series in reading.series.get(service, ()):
+            if series not in changed and (lead := _always_full_lead(series)):
+                yield lead
+
+
+def _always_full_lead(series: MetricSeries) -> Lead | None:
+    resource = nearly_used_up(series)
+    if resource is None or resource == "memory":
+        return None
+    level = amount(float(np.nanmedian(series.values)), series.unit)
+    what = f"{metric_of(series.metric, series.service)} has been near {level} for the whole period."
+    return Lead(
+        service=series.service,
+        fault=FAULT_OF_RESOURCE[resource],
+        onset=float(series.timestamps[0]),
+        clues=(Clue("metrics", what, STRONG),),
+        concern=_ALWAYS_FULL_CONCERN,
+    )
 
 
 @shared_lead_rule
 def held_connections(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a database's most affected caller as the cause, if the database has connections idle in a transaction."""
-    rose = (
-        s
-        for s in reversed(reading.shifts)
-        if s.after >= _GREW * max(1.0, s.before) and says("held_connections", s.series.metric)
-    )
-    for database, shift in {shift.series.service: shift for shift in rose}.items():
-        affected = reading.graph.callers.get(database, frozenset()) & reading.symptomatic.keys()
-        # A caller that waits for another dependency keeps its transactions open for that reason.
-        callers = [
-            name for name in affected if not (reading.graph.callees[name] - {database}) & reading.symptom_alerts.keys()
-        ]
-        if holder := max(
-            sorted(callers), key=lambda name: (name in reading.alerting, reading.symptomatic[name]), default=None
-        ):
+    clearest_rises = {s.series.service: s for s in reversed(reading.shifts) if _is_rise_in_held_connections(s)}
+    for database, shift in clearest_rises.items():
+        if holder := _likely_connection_holder(database, reading):
             what = f"{shift.sentence} {holder} calls {database}, and its requests are affected."
-            yield Lead(holder, "connection_pool_exhaustion", reading.onset, (Clue("metrics", what, STRONG),), 0.0)
+            clue = Clue("metrics", what, STRONG)
+            yield Lead(holder, "connection_pool_exhaustion", reading.onset, (clue,), concern=0.0)
+
+
+def _is_rise_in_held_connections(shift: Shift) -> bool:
+    has_grown = shift.after >= _MIN_HELD_GROWTH_FACTOR * max(1.0, shift.before)
+    return has_grown and says("held_connections", shift.series.metric)
+
+
+def _likely_connection_holder(database: ServiceName, reading: IncidentReading) -> ServiceName | None:
+    """Return the most affected caller of a database, preferring one that is alerting, or None if none is affected."""
+    affected_callers = reading.graph.callers.get(database, frozenset()) & reading.symptomatic.keys()
+    candidates = []
+    for caller in sorted(affected_callers):
+        # A caller that waits for another dependency keeps its transactions open for that reason.
+        other_dependencies = reading.graph.callees[caller] - {database}
+        if other_dependencies.isdisjoint(reading.symptom_alerts):
+            candidates.append(caller)
+    return max(candidates, key=lambda name: (name in reading.alerting, reading.symptomatic[name]), default=None)

@@ -14,32 +14,51 @@ from ..reading import IncidentReading
 from ..registry import shared_lead_rule
 from ..resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
 
+_MIN_MISS_GROWTH_FACTOR = 2.5
+"""How much the share of misses must grow. The load on the stores follows the misses, not the hit ratio."""
+_MIN_STORE_STRAIN = 0.3
+"""How clearly, in [0, 1], a store's resource must be exhausted to count as an effect of the misses."""
+
 
 @shared_lead_rule
 def cache_misses(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a cache whose hit ratio fell and has stayed low. After an ordinary restart, the ratio would recover."""
-    for fell in (d for d in reading.harmful if d.meaning.kind == "cache" and _misses_multiplied(d)):
-        if any((each.about, each.kind) == (fell.series.service, "failing") for each in reading.observations):
-            continue  # errors are not cached
-        clues = [Clue("metrics", sentence(fell), DECISIVE * fell.score, fell.onset)]
-        stores = asked_instead(fell.series.service, reading.graph)
-        since = [
-            d for d in reading.harmful if d.series.service in stores and d.onset >= fell.onset - SIMULTANEOUS_SECONDS
-        ]
-        for d in [d for d in since if own_strength(d) > 0.3 or is_symptom(d)][:1]:
-            clues.append(Clue("metrics", f"Cache misses go to {d.series.service}. {sentence(d)}", STRONG * d.score))
+    for drop in filter(_is_large_drop_in_hits, reading.harmful):
+        service = drop.series.service
+        if any(each.about == service and each.kind == "failing" for each in reading.observations):
+            continue  # Errors are not cached, so the misses are an effect of the failures.
+        clues = [Clue("metrics", sentence(drop), DECISIVE * drop.score, drop.onset)]
+        if strain := _strain_on_stores(drop, reading):
+            what = f"Cache misses go to {strain.series.service}. {sentence(strain)}"
+            clues.append(Clue("metrics", what, STRONG * strain.score))
         # A database misses its own cache when queries begin to read far more pages.
-        reads_more = reading.telemetry.topology.kind_of(fell.series.service) == "database"
-        cache = reading.components.cache_of(fell.series.service) or fell.series.service
-        yield Lead(cache, "slow_queries" if reads_more else "cache_failure", fell.onset, tuple(clues), 0.0)
-
-
-def _misses_multiplied(fell: Deviation) -> bool:
-    whole = fell.capacity or 0.0
-    return not whole or whole - fell.excursion.extreme >= 2.5 * (whole - fell.excursion.baseline)
+        is_database = reading.telemetry.topology.kind_of(service) == "database"
+        cache = reading.components.cache_of(service) or service
+        yield Lead(cache, "slow_queries" if is_database else "cache_failure", drop.onset, tuple(clues), concern=0.0)
 
 
 def asked_instead(cache: ServiceName, graph: CallGraph) -> frozenset[ServiceName]:
     """Return the other dependencies of a cache's callers, which may receive the requests that miss the cache."""
     callers = graph.callers.get(cache, frozenset())
     return frozenset().union(*(graph.callees.get(caller, frozenset()) for caller in callers)) - {cache, *callers}
+
+
+def _is_large_drop_in_hits(deviation: Deviation) -> bool:
+    if deviation.meaning.kind != "cache":
+        return False
+    if not deviation.capacity:
+        return True  # The share of misses is unknown.
+    usual_misses = deviation.capacity - deviation.excursion.baseline
+    peak_misses = deviation.capacity - deviation.excursion.extreme
+    return peak_misses >= _MIN_MISS_GROWTH_FACTOR * usual_misses
+
+
+def _strain_on_stores(drop: Deviation, reading: IncidentReading) -> Deviation | None:
+    """Return the most important problem that the stores behind a cache have had since its hit ratio fell."""
+    stores = asked_instead(drop.series.service, reading.graph)
+    for deviation in reading.harmful:
+        if deviation.series.service not in stores or deviation.onset < drop.onset - SIMULTANEOUS_SECONDS:
+            continue
+        if own_strength(deviation) > _MIN_STORE_STRAIN or is_symptom(deviation):
+            return deviation
+    return None

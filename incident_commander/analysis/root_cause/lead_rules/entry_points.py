@@ -3,27 +3,29 @@
 from ....domain.base import ServiceName
 from ....domain.telemetry import Observations
 from ...call_graph import CallGraph
-from ...meaning.metric_kinds import meaning_of
+from ...meaning.metric_kinds import MetricKind, meaning_of
 
 
-def edges(observations: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:
+def edge_services(telemetry: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:
     """Return the services at which requests enter the system.
 
     These are the topology's edge services. If there are none, the services that have metrics about their clients are
     used. The last fallback is the services that have no callers.
     """
-    named = {service.name for service in observations.topology.services if service.kind == "edge"}
-    counting = {s.service for s in observations.metrics if meaning_of(s.metric, s.unit).kind == "clients"}
-    first = {service for service in graph.callees if not graph.callers.get(service)}
-    return tuple(sorted(named or counting or first))
+    declared = {service.name for service in telemetry.topology.services if service.kind == "edge"}
+    without_callers = {service for service in graph.callees if not graph.callers.get(service)}
+    return tuple(sorted(declared or _services_measuring("clients", telemetry) or without_callers))
 
 
-def behind(edge: ServiceName, observations: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:
+def services_behind(edge: ServiceName, telemetry: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:
     """Return the services that an edge service calls.
 
     Without a call graph, return all other services that have traffic.
     """
     if graph.callees:
         return tuple(sorted(graph.callees.get(edge, frozenset())))
-    asked = {s.service for s in observations.metrics if meaning_of(s.metric, s.unit).kind == "traffic"}
-    return tuple(sorted(asked - {edge}))
+    return tuple(sorted(_services_measuring("traffic", telemetry) - {edge}))
+
+
+def _services_measuring(kind: MetricKind, telemetry: Observations) -> set[ServiceName]:
+    return {series.service for series in telemetry.metrics if meaning_of(series.metric, series.unit).kind == kind}

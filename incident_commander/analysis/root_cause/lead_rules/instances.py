@@ -1,5 +1,6 @@
-"""Finds problems that a service's average metrics hide, such as a single bad instance or one failing dependency."""
+"""Finds a single bad instance, which a service's average metrics hide."""
 
+from collections import defaultdict
 from collections.abc import Iterator
 from statistics import median
 
@@ -11,29 +12,49 @@ from ...words import amount
 from ..reading import IncidentReading
 from ..registry import shared_lead_rule
 
-_APART = 4.0
-"""The minimum ratio of an instance's degradation to its peers' median for the instance to count as an outlier."""
-_WORSE = 2.0
-"""The minimum factor by which latency or errors must have grown."""
+_MIN_FACTOR_OVER_PEERS = 4.0
+"""How many times larger than its peers' median an instance's degradation must be. Uneven load explains a small gap."""
+_MIN_GROWTH_FACTOR = 2.0
+"""How much an instance's latency or errors must have grown, so that a small rise beside steady peers does not count."""
 
 
 @shared_lead_rule
 def odd_instance(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest an instance whose latency or errors rose far more than those of its peers."""
-    peers: dict[tuple[ServiceName, str], list[Shift]] = {}
+    suggested: set[ServiceName] = set()
+    for (service, _), shifts in sorted(_shifts_by_metric(reading).items()):
+        if service in suggested or service not in reading.symptomatic:
+            continue
+        if clue := _outlier_clue(shifts):
+            suggested.add(service)
+            yield Lead(service, "slow_instance", reading.onset, (clue,), concern=0.0)
+
+
+def _shifts_by_metric(reading: IncidentReading) -> dict[tuple[ServiceName, str], list[Shift]]:
+    """Return how the latency and errors of each instance changed, grouped by service and metric."""
+    shifts: defaultdict[tuple[ServiceName, str], list[Shift]] = defaultdict(list)
     for series in reading.telemetry.instances:
         shift = shift_of(series, reading.since + SLACK_SECONDS)
-        if shift is not None and shift.meaning.kind in ("latency", "errors") and not reading.graph.callee_in(series):
-            peers.setdefault((series.service, series.metric), []).append(shift)
-    found: dict[ServiceName, Lead] = {}
-    for (service, _), shifts in sorted(peers.items()):
-        worst, *others = sorted(shifts, key=lambda shift: shift.before - shift.after)
-        if not others or worst.score < CLEAR or worst.factor < _WORSE or service not in reading.symptomatic:
+        if shift is None or shift.meaning.kind not in ("latency", "errors"):
             continue
-        if worst.after - worst.before >= _APART * median(max(0.0, each.after - each.before) for each in others):
-            usual = amount(median(each.after for each in others), worst.series.unit)
-            what = f"{worst.sentence} The value is {usual} on its {counted(len(others), 'other instance')}."
-            found.setdefault(
-                service, Lead(service, "slow_instance", reading.onset, (Clue("metrics", what, DECISIVE),), 0.0)
-            )
-    yield from found.values()
+        measures_dependency = reading.graph.callee_in(series)
+        if not measures_dependency:
+            shifts[series.service, series.metric].append(shift)
+    return shifts
+
+
+def _outlier_clue(shifts: list[Shift]) -> Clue | None:
+    """Return a clue about the instance whose metric rose most, or None if it does not stand out from its peers."""
+    worst, *peers = sorted(shifts, key=_increase, reverse=True)
+    if not peers or worst.score < CLEAR or worst.factor < _MIN_GROWTH_FACTOR:
+        return None
+    peer_increase = median(max(0.0, _increase(peer)) for peer in peers)
+    if _increase(worst) < _MIN_FACTOR_OVER_PEERS * peer_increase:
+        return None
+    peer_value = amount(median(peer.after for peer in peers), worst.series.unit)
+    what = f"{worst.sentence} The value is {peer_value} on its {counted(len(peers), 'other instance')}."
+    return Clue("metrics", what, DECISIVE)
+
+
+def _increase(shift: Shift) -> float:
+    return shift.after - shift.before

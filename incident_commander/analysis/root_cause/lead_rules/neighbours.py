@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from ....domain.base import ServiceName
+from ....domain.telemetry import LogRecord
 from ...anomalies.deviations import Deviation
 from ...clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
 from ...meaning.metric_kinds import words_in
@@ -12,51 +13,76 @@ from ..reading import IncidentReading
 from ..registry import lead_rule
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, traffic_factor
 
-_STARTED_SECONDS = 300.0
-"""The period before the problem in which the start of a job counts as a possible cause."""
-_MOST_QUOTED = 160
+_THROTTLING_WORDS = frozenset(("throttled", "throttling", "steal"))
+_MAX_JOB_LEAD_SECONDS = 300.0
+"""How long before a machine became busy a job may have started. Jobs often prepare before their heavy work."""
+_MAX_QUOTED_CHARACTERS = 160
+_NEIGHBOUR_CONCERN = 0.5
+"""The severity, in [0, 1], of a noisy neighbour. It slows a service down, but rarely stops it."""
 
 
 @lead_rule
 def throttled_by_neighbours(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a noisy neighbour when a service's CPU is throttled or stolen while its machine is busy."""
-    held = (d for d in reading.harmful if {"throttled", "throttling", "steal"} & set(words_in(d.series.metric)))
-    machines = [
-        d for d in reading.harmful if d.series.metric.lower().startswith("node") and d.meaning.kind != "traffic"
-    ]
-    for service, d in sorted({d.series.service: d for d in held}.items()):
-        busy = [*(_seen(each, SUPPORTING) for each in machines[:1])]
-        busy = busy or [Clue("metrics", "There is no sign that its node is overloaded.", -SUPPORTING)]
-        yield Lead(service, "noisy_neighbour", d.onset, (_seen(d, STRONG), _traffic(service, reading), *busy), 0.5)
+    throttled = {d.series.service: d for d in reading.harmful if _is_throttling(d)}
+    for service, throttling in sorted(throttled.items()):
+        clues = (_metric_clue(throttling, STRONG), _traffic_clue(service, reading), _busy_node_clue(reading))
+        yield Lead(service, "noisy_neighbour", throttling.onset, clues, concern=_NEIGHBOUR_CONCERN)
 
 
 @lead_rule
 def background_job(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a background job if a service's machine has been busy since the job started and traffic has not grown."""
-    busy = [
-        d
-        for d in reading.harmful
-        if d.meaning.kind == "io" or (d.meaning.kind, d.meaning.resource) == ("saturation", "cpu")
-    ]
-    for service, d in sorted({d.series.service: d for d in reversed(busy)}.items()):
-        near = (
-            r for r in reading.telemetry.logs if -SIMULTANEOUS_SECONDS <= d.onset - r.at.timestamp() <= _STARTED_SECONDS
+    heaviest_loads = {d.series.service: d for d in reversed(reading.harmful) if _is_disk_or_cpu_load(d)}
+    for service, load in sorted(heaviest_loads.items()):
+        job = _last_job_start(service, load.onset, reading.telemetry.logs)
+        if job is None or traffic_factor(service, reading.deviations) >= GROWN:
+            continue
+        what = (
+            f"{job.service} logged {quoted(job.message, _MAX_QUOTED_CHARACTERS)} at {job.at:%H:%M:%S} UTC, "
+            f"and {service} has been busy since."
         )
-        jobs = [r for r in near if (r.service == service or service in r.message) and says("job_begins", r.message)]
-        if jobs and traffic_factor(service, reading.deviations) < GROWN:
-            job = jobs[-1]
-            said = f"{job.service} logged {quoted(job.message, _MOST_QUOTED)} at {job.at:%H:%M:%S} UTC"
-            began = Clue("logs", f"{said}, and {service} has been busy since.", STRONG, job.at.timestamp())
-            yield Lead(service, "noisy_neighbour", d.onset, (began, _seen(d, STRONG), _traffic(service, reading)), 0.5)
+        job_clue = Clue("logs", what, STRONG, job.at.timestamp())
+        clues = (job_clue, _metric_clue(load, STRONG), _traffic_clue(service, reading))
+        yield Lead(service, "noisy_neighbour", load.onset, clues, concern=_NEIGHBOUR_CONCERN)
 
 
-def _seen(deviation: Deviation, strength: float) -> Clue:
+def _is_throttling(deviation: Deviation) -> bool:
+    return not _THROTTLING_WORDS.isdisjoint(words_in(deviation.series.metric))
+
+
+def _is_disk_or_cpu_load(deviation: Deviation) -> bool:
+    meaning = deviation.meaning
+    return meaning.kind == "io" or (meaning.kind == "saturation" and meaning.resource == "cpu")
+
+
+def _last_job_start(service: ServiceName, busy_since: float, logs: tuple[LogRecord, ...]) -> LogRecord | None:
+    """Return the last log line that reports the start of a job on a service at about the time it became busy."""
+    for record in reversed(logs):
+        lead_seconds = busy_since - record.at.timestamp()
+        if not -SIMULTANEOUS_SECONDS <= lead_seconds <= _MAX_JOB_LEAD_SECONDS:
+            continue
+        is_about_service = record.service == service or service in record.message
+        if is_about_service and says("job_begins", record.message):
+            return record
+    return None
+
+
+def _metric_clue(deviation: Deviation, strength: float) -> Clue:
     return Clue("metrics", sentence(deviation), strength * deviation.score, deviation.onset)
 
 
-def _traffic(service: ServiceName, reading: IncidentReading) -> Clue:
+def _busy_node_clue(reading: IncidentReading) -> Clue:
+    """Return a clue that supports a noisy neighbour if any node is overloaded, and counts against it otherwise."""
+    for deviation in reading.harmful:
+        if deviation.series.metric.lower().startswith("node") and deviation.meaning.kind != "traffic":
+            return _metric_clue(deviation, SUPPORTING)
+    return Clue("metrics", "There is no sign that its node is overloaded.", -SUPPORTING)
+
+
+def _traffic_clue(service: ServiceName, reading: IncidentReading) -> Clue:
     """Return a clue that supports an external cause if traffic is steady, and counts against it if traffic grew."""
-    grown = traffic_factor(service, reading.deviations)
-    if grown < GROWN:
+    growth = traffic_factor(service, reading.deviations)
+    if growth < GROWN:
         return Clue("metrics", f"Requests to {service} did not grow.", SLIGHT)
-    return Clue("metrics", f"Requests to {service} grew to {multiple(grown)} times the usual rate.", -STRONG)
+    return Clue("metrics", f"Requests to {service} grew to {multiple(growth)} times the usual rate.", -STRONG)

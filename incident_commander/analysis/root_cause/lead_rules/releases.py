@@ -15,24 +15,28 @@ def worse_new_instances(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a release if only the new instances are failing, slow, idle or exhausting a resource."""
     for release in suspected_releases(reading):
         if release.differences:
-            yield Lead(release.service, "bad_deploy", release.onset, release.differences, release.difference)
+            yield Lead(release.service, "bad_deploy", release.onset, release.differences, concern=release.difference)
 
 
 @shared_lead_rule
 def began_with_release(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a release that coincided with failing or slow requests in the released service or a neighbour."""
     for release in suspected_releases(reading):
-        if clues := tuple(replace(clue, strength=STRONG * clue.strength) for clue in release.aftermath):
-            yield Lead(release.service, "bad_deploy", release.onset, clues, 0.0)
+        if release.aftermath:
+            # Timing alone is never decisive.
+            clues = tuple(replace(clue, strength=STRONG * clue.strength) for clue in release.aftermath)
+            yield Lead(release.service, "bad_deploy", release.onset, clues, concern=0.0)
 
 
-def blamed_release(observations: Observations) -> JudgedRelease | None:
+def blamed_release(telemetry: Observations) -> JudgedRelease | None:
     """Return the release that measurements clearly identify as the cause, or None.
 
     All voting agents may use this result.
     """
-    found = suspected_releases(IncidentReading(observations))
-    return next((release for release in found if release.is_blamed and not release.is_doubtful), None)
+    for release in suspected_releases(IncidentReading(telemetry)):
+        if release.is_blamed and not release.is_doubtful:
+            return release
+    return None
 
 
 def suspected_releases(reading: IncidentReading) -> list[JudgedRelease]:
@@ -41,5 +45,7 @@ def suspected_releases(reading: IncidentReading) -> list[JudgedRelease]:
     A release is omitted if the cluster's state already shows the exact defect of its rollout.
     """
     suspected = [release for release in reading.releases if release.certainty]
-    exact = {cause.defect.service for cause in reading.defects if cause.defect.rollout} if suspected else set()
-    return [release for release in suspected if release.service not in exact]
+    if not suspected:
+        return []  # Returning early avoids the costly search for defects.
+    with_rollout_defect = {cause.defect.service for cause in reading.defects if cause.defect.rollout}
+    return [release for release in suspected if release.service not in with_rollout_defect]

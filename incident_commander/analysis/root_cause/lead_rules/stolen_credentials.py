@@ -7,6 +7,7 @@ processes on its machine (MITRE ATT&CK T1078 valid accounts, T1530 data from clo
 from collections.abc import Iterator, Sequence
 
 from ....domain.base import ServiceName
+from ....domain.telemetry import Change
 from ....domain.texts.wording import counted
 from ...anomalies.deviations import Deviation
 from ...changes.planned_work import ANNOUNCED, announcement
@@ -16,9 +17,15 @@ from ...weights import says
 from ...words import multiple, quoted, sentence
 from ..reading import IncidentReading
 from ..registry import shared_lead_rule
-from ..resources import GROWN, traffic_factor
+from ..resources import GROWN, growth_factor, traffic_factor
 
-_LEAST_SUPPORT = 0.5
+_MIN_SUPPORT = 0.5
+"""The total strength of clues that a lead needs. One strong clue reaches it, but one supporting clue does not."""
+_FULL_CONCERN_SUPPORT = DECISIVE + _MIN_SUPPORT
+"""The total strength of clues at which the severity is highest. It takes more than one decisive clue."""
+_FULL_UNEXPLAINED_SHARE = 0.5
+"""Activity counts fully as a sign if it exceeds what the service's requests explain by this share."""
+_MAX_LISTED_OPERATIONS = 3
 
 
 @shared_lead_rule
@@ -27,68 +34,125 @@ def stolen_credentials(reading: IncidentReading) -> Iterator[Lead | Passing]:
 
     The signs are discounted if announced work, such as a credential rotation or a data export, explains them.
     """
-    outside, changes = strange_calls(reading.telemetry), reading.telemetry.changes
-    signs = {d.series.service for d in reading.harmful} | {p.service for p in reading.patterns}
-    for owner in sorted(reading.names & signs.union(*(bare_names(line.identity) for line in outside))):
-        foreign = [line for line in outside if owner in bare_names(line.identity)]
-        clues = list(_signs(owner, foreign, reading))
-        onset = min((clue.at for clue in clues if clue.at is not None), default=None)
-        denied = any(d.series.service == owner and d.meaning.kind == "denials" for d in reading.harmful)
-        # An increase in calls alone may be retries, or cache misses.
-        if onset is None or not (denied or any(clue.signal == "logs" for clue in clues)):
-            continue
-        inside = f"no call by {owner} came from an external address."
-        if not foreign and (rotated := announcement(changes, "rotation", owner, onset)):
-            what = f"Credentials were rotated shortly before ({quoted(rotated.summary)}), and {inside}"
-            yield Passing(owner, Clue("changes", what, ANNOUNCED))
-            continue
-        planned = announcement(changes, "probing", None, onset) or announcement(changes, "bulk_read", None, onset)
-        if planned and not foreign:
-            clues.append(Clue("changes", f"Work was planned ({quoted(planned.summary)}), and {inside}", -DECISIVE))
-        if (support := sum(clue.strength for clue in clues)) >= _LEAST_SUPPORT:
-            yield Lead(
-                owner, "credential_compromise", onset, tuple(clues), min(1.0, support / (DECISIVE + _LEAST_SUPPORT))
-            )
-    for store, d in sorted({d.series.service: d for d in reading.harmful if d.meaning.kind == "egress"}.items()):
-        if (planned := announcement(changes, "bulk_read", store, d.onset)) and all(c.where != store for c in outside):
-            what = (
-                f"Work on {store} was planned ({quoted(planned.summary)}), and no external address is reading from it."
-            )
+    external_calls = strange_calls(reading.telemetry)
+    for service in _services_to_check(external_calls, reading):
+        calls_as_service = [call for call in external_calls if service in bare_names(call.identity)]
+        if result := _check_credentials(service, calls_as_service, reading):
+            yield result
+    yield from _planned_exports(external_calls, reading)
+
+
+def _services_to_check(external_calls: Sequence[AuditLine], reading: IncidentReading) -> list[ServiceName]:
+    """Return the services that have abnormal metrics or logs, or whose identity was used from an external address."""
+    names: set[str] = {d.series.service for d in reading.harmful}
+    names.update(pattern.service for pattern in reading.patterns)
+    for call in external_calls:
+        names.update(bare_names(call.identity))
+    return sorted(reading.names & names)
+
+
+def _check_credentials(
+    service: ServiceName, external_calls: Sequence[AuditLine], reading: IncidentReading
+) -> Lead | Passing | None:
+    """Return a lead if a service's credentials seem stolen, or a `Passing` if a rotation explains the signs."""
+    clues = list(_signs_of_misuse(service, external_calls, reading))
+    onset = min((clue.at for clue in clues if clue.at is not None), default=None)
+    if onset is None or not _is_more_than_extra_calls(service, clues, reading):
+        return None
+
+    # Announced work cannot explain calls from an external address.
+    if not external_calls:
+        changes = reading.telemetry.changes
+        all_internal = f"no call by {service} came from an external address."
+        if rotation := announcement(changes, "rotation", service, onset):
+            what = f"Credentials were rotated shortly before ({quoted(rotation.summary)}), and {all_internal}"
+            return Passing(service, Clue("changes", what, ANNOUNCED))
+        if work := _planned_scan_or_export(changes, onset):
+            clues.append(Clue("changes", f"Work was planned ({quoted(work.summary)}), and {all_internal}", -DECISIVE))
+
+    support = sum(clue.strength for clue in clues)
+    if support < _MIN_SUPPORT:
+        return None
+    concern = min(1.0, support / _FULL_CONCERN_SUPPORT)
+    return Lead(service, "credential_compromise", onset, tuple(clues), concern=concern)
+
+
+def _is_more_than_extra_calls(service: ServiceName, clues: list[Clue], reading: IncidentReading) -> bool:
+    """Return whether logs or denied calls are among the signs. More calls alone may be retries or cache misses."""
+    has_denials = any(d.series.service == service and d.meaning.kind == "denials" for d in reading.harmful)
+    return has_denials or any(clue.signal == "logs" for clue in clues)
+
+
+def _planned_scan_or_export(changes: tuple[Change, ...], onset: float) -> Change | None:
+    return announcement(changes, "probing", None, onset) or announcement(changes, "bulk_read", None, onset)
+
+
+def _planned_exports(external_calls: Sequence[AuditLine], reading: IncidentReading) -> Iterator[Passing]:
+    """Predict that a store's outgoing traffic will return to normal if an announced export explains it."""
+    egress_by_store = {d.series.service: d for d in reading.harmful if d.meaning.kind == "egress"}
+    read_externally = {call.where for call in external_calls}
+    for store, egress in sorted(egress_by_store.items()):
+        export = announcement(reading.telemetry.changes, "bulk_read", store, egress.onset)
+        if export and store not in read_externally:
+            summary = quoted(export.summary)
+            what = f"Work on {store} was planned ({summary}), and no external address is reading from it."
             yield Passing(store, Clue("changes", what, ANNOUNCED))
 
 
-def _signs(owner: ServiceName, foreign: Sequence[AuditLine], reading: IncidentReading) -> Iterator[Clue]:
+def _signs_of_misuse(
+    service: ServiceName, external_calls: Sequence[AuditLine], reading: IncidentReading
+) -> Iterator[Clue]:
     """Yield the signs that a service's credentials are misused.
 
     Only the clues that have a time (`at`) are used to determine when the misuse began.
     """
-    if foreign:
-        first, calls = foreign[0], ", ".join(sorted({line.call for line in foreign})[:3])
-        what = f"{first.where} logged {counted(len(foreign), 'call')} by {first.identity} from external addresses"
-        yield Clue(
-            "logs",
-            f"{what} ({calls}). The first came from {first.source}.",
-            DECISIVE if foreign[1:] else STRONG,
-            first.at,
-        )
-    own = [d for d in reading.harmful if d.series.service == owner and d.meaning.kind in ("identity", "denials")]
-    for d in own:
-        if d.meaning.kind == "denials":
-            yield Clue("metrics", sentence(d), SUPPORTING * d.score, d.onset)
+    if external_calls:
+        yield _external_calls_clue(external_calls)
+    credential_use = [
+        d for d in reading.harmful if d.series.service == service and d.meaning.kind in ("identity", "denials")
+    ]
+    for deviation in credential_use:
+        if deviation.meaning.kind == "denials":
+            yield Clue("metrics", sentence(deviation), SUPPORTING * deviation.score, deviation.onset)
         else:
-            yield from _unexplained(d, STRONG, reading)
-    for d in reading.harmful if own or foreign else ():
-        if d.meaning.kind == "egress" and d.series.service in reading.graph.dependencies(owner):
-            yield from _unexplained(d, SUPPORTING, reading)
-    for p in (p for p in reading.patterns if p.service == owner):
-        if says("intruder", p.example):
-            yield Clue("logs", p.sentence, DECISIVE, p.first_seen.timestamp())
-        elif says("denied", p.example) and not p.before:
-            yield Clue("logs", p.sentence, SLIGHT)
+            yield from _unexplained_activity(deviation, STRONG, reading)
+    if credential_use or external_calls:
+        yield from _signs_of_data_theft(service, reading)
+    yield from _signs_in_logs(service, reading)
 
 
-def _unexplained(d: Deviation, strength: float, reading: IncidentReading) -> Iterator[Clue]:
-    grown = abs(d.excursion.latest) / max(abs(d.excursion.baseline), 1e-9)
-    if (beyond := grown / max(1.0, traffic_factor(d.series.service, reading.deviations))) > GROWN:
-        what = f"{sentence(d)} That is {multiple(beyond)} times as much as its requests explain."
-        yield Clue("metrics", what, strength * d.score * min(1.0, 2.0 * (beyond - 1.0)), d.onset)
+def _external_calls_clue(calls: Sequence[AuditLine]) -> Clue:
+    first = calls[0]
+    operations = ", ".join(sorted({line.call for line in calls})[:_MAX_LISTED_OPERATIONS])
+    what = (
+        f"{first.where} logged {counted(len(calls), 'call')} by {first.identity} from external addresses "
+        f"({operations}). The first came from {first.source}."
+    )
+    return Clue("logs", what, DECISIVE if len(calls) > 1 else STRONG, first.at)
+
+
+def _signs_of_data_theft(service: ServiceName, reading: IncidentReading) -> Iterator[Clue]:
+    """Yield a clue for each dependency of a service that sends out more data than its requests explain."""
+    for deviation in reading.harmful:
+        if deviation.meaning.kind == "egress" and deviation.series.service in reading.graph.dependencies(service):
+            yield from _unexplained_activity(deviation, SUPPORTING, reading)
+
+
+def _signs_in_logs(service: ServiceName, reading: IncidentReading) -> Iterator[Clue]:
+    for pattern in reading.patterns:
+        if pattern.service != service:
+            continue
+        if says("intruder", pattern.example):
+            yield Clue("logs", pattern.sentence, DECISIVE, pattern.first_seen.timestamp())
+        elif says("denied", pattern.example) and not pattern.before:
+            yield Clue("logs", pattern.sentence, SLIGHT)
+
+
+def _unexplained_activity(deviation: Deviation, strength: float, reading: IncidentReading) -> Iterator[Clue]:
+    """Yield a clue if a metric grew clearly more than the requests to its service did."""
+    traffic_growth = max(1.0, traffic_factor(deviation.series.service, reading.deviations))
+    unexplained_factor = growth_factor(deviation) / traffic_growth
+    if unexplained_factor > GROWN:
+        weight = min(1.0, (unexplained_factor - 1.0) / _FULL_UNEXPLAINED_SHARE)
+        what = f"{sentence(deviation)} That is {multiple(unexplained_factor)} times as much as its requests explain."
+        yield Clue("metrics", what, strength * deviation.score * weight, deviation.onset)

@@ -10,63 +10,32 @@ from dataclasses import dataclass
 import numpy as np
 
 from ....domain.base import ServiceName
-from ....domain.telemetry import Change, MetricSeries
+from ....domain.telemetry import FloatArray, MetricSeries, Observations
 from ....domain.texts.wording import metric_of
 from ...anomalies.deviations import clean
-from ...call_graph import CallGraph
 from ...clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead
 from ...meaning.metric_kinds import meaning_of
 from ...words import amount
 from ..reading import IncidentReading
 from ..registry import shared_lead_rule
 
-_NOT_YET_FELT = 0.8
-_FAILING = 0.02
-"""The minimum increase in a caller's error ratio for the caller to count as failing."""
-_NOTICED_SECONDS = 120.0
-"""The time within which callers' metrics should show that a service has stopped."""
-_RELEASED_SECONDS = 60.0
+_CONCERN_BEFORE_IMPACT = 0.8
+"""The severity, in [0, 1], of a stopped service whose callers are not known to be failing yet."""
+_MIN_ERROR_RATIO_INCREASE = 0.02
+"""How much a caller's error ratio must rise for the caller to count as failing rather than noisy."""
+_MAX_METRIC_DELAY_SECONDS = 120.0
+"""The time within which metrics should show an event, such as the errors that a stopped service causes."""
+_MAX_RELEASE_GAP_SECONDS = 60.0
 """The maximum time for which a release is expected to leave a service without instances.
 
 The reported time of the release may also differ from the start of the outage by this much.
 """
-_LATE_SAMPLES = 2.5
-_FEWEST = 3
-"""The minimum number of samples, or of series, needed to establish what is normal."""
-
-
-@shared_lead_rule
-def stopped_service(reading: IncidentReading) -> Iterator[Lead]:
-    """Suggest a service that lost all its instances, or whose metrics all stopped while its callers are failing."""
-    until, by_service, graph = reading.telemetry.window.end.timestamp(), reading.series, reading.graph
-    for service, own in sorted(by_service.items()):
-        clues = [clue for series in own if (clue := _none_left(series, until)) is not None][:1]
-        silent = None if clues else _silent_since(service, own, until)
-        onset = clues[0].at if clues else silent
-        if onset is None or starts_again(service, onset, until, reading.telemetry.changes):
-            continue
-        if any(
-            fact.about == service and fact.kind in ("unmonitored", "connections_full") for fact in reading.observations
-        ):
-            continue  # it is running, but its exporter cannot connect
-        callers = _callers(service, onset, by_service, graph)
-        if not callers.failing and (silent is not None or (callers.measured and until - onset > _NOTICED_SECONDS)):
-            continue  # no caller is affected: it runs unobserved, or is not needed
-        if silent is not None:
-            clues.append(Clue("metrics", f"{service} stopped reporting metrics.", SUPPORTING, silent))
-        if callers.failing:
-            clues.append(Clue("metrics", callers.failing, STRONG))
-        concern = 1.0 if callers.failing else _NOT_YET_FELT
-        yield Lead(service, "service_down", onset, tuple(clues), concern)
-
-
-def starts_again(service: ServiceName, onset: float, until: float, changes: tuple[Change, ...]) -> bool:
-    """Return whether a service has just stopped because it is being released.
-
-    During a release, the old instances may stop before the new instances are ready to respond.
-    """
-    released = [c.at.timestamp() for c in changes if c.kind == "deploy" and c.service == service]
-    return until - onset <= _RELEASED_SECONDS and any(abs(at - onset) <= _RELEASED_SECONDS for at in released)
+_MAX_MISSED_SAMPLES = 2.5
+"""A series may miss two scrapes and still be reporting. The half allows for jitter."""
+_MIN_SAMPLES = 3
+"""The number of samples that are needed to establish what is normal for a series."""
+_MIN_SILENT_SERIES = 3
+"""The number of series that must have ended. One or two can end because nothing happened that they count."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,86 +53,143 @@ class Stop:
     samples: int
 
 
+@dataclass(frozen=True, slots=True)
+class _CallerErrors:
+    """A caller's error ratio since a service stopped.
+
+    Attributes:
+        peak: The highest value, in the series' unit.
+        increase: How far the peak is above the earlier median, as a share of all requests.
+    """
+
+    series: MetricSeries
+    peak: float
+    increase: float
+
+
+@shared_lead_rule
+def stopped_service(reading: IncidentReading) -> Iterator[Lead]:
+    """Suggest a service that lost all its instances, or whose metrics all stopped while its callers are failing."""
+    for service in sorted(reading.series):
+        if lead := _stopped_lead(service, reading):
+            yield lead
+
+
+def is_restarting_for_release(service: ServiceName, stopped_at: float, telemetry: Observations) -> bool:
+    """Return whether a service has just stopped because it is being released.
+
+    During a release, the old instances may stop before the new instances are ready to respond.
+    """
+    if telemetry.window.end.timestamp() - stopped_at > _MAX_RELEASE_GAP_SECONDS:
+        return False
+    releases = (change for change in telemetry.changes if change.kind == "deploy" and change.service == service)
+    return any(abs(release.at.timestamp() - stopped_at) <= _MAX_RELEASE_GAP_SECONDS for release in releases)
+
+
 def stop_of(series: MetricSeries, until: float) -> Stop | None:
-    """Return when an instance count fell to zero, or None if the series is not an instance count or instances remain at
-    `until`.
+    """Return when an instance count fell to zero.
+
+    The result is None if the series is not an instance count, or if instances remain at `until`.
     """
     meaning = meaning_of(series.metric, series.unit)
     if meaning.kind != "availability" or meaning.share or series.unit not in ("count", ""):
         return None
     times, values = clean(series.timestamps, series.values)
-    if values.size < _FEWEST or values[-1] != 0 or until - times[-1] > _LATE_SAMPLES * _step(times) + _NOTICED_SECONDS:
+    if values.size < _MIN_SAMPLES or values[-1] != 0 or not _is_reporting(times, until):
         return None
     running = np.flatnonzero(values)
-    if running.size < _FEWEST or float(np.median(values[running])) < 1:
+    if running.size < _MIN_SAMPLES:
         return None
-    stopped = int(running[-1]) + 1
-    return Stop(float(np.median(values[running])), float(times[stopped]), values.size - stopped)
+    usual = float(np.median(values[running]))
+    if usual < 1:
+        return None
+    first_stopped = int(running[-1]) + 1
+    return Stop(usual=usual, at=float(times[first_stopped]), samples=values.size - first_stopped)
 
 
-def _none_left(series: MetricSeries, until: float) -> Clue | None:
-    """Return a clue if the instance count fell to zero.
+def _stopped_lead(service: ServiceName, reading: IncidentReading) -> Lead | None:
+    until = reading.telemetry.window.end.timestamp()
+    no_instances = _no_instances_clue(reading.series[service], until)
+    stop = no_instances or _silence_clue(service, reading.series[service], until)
+    if stop is None or stop.at is None:
+        return None
+    if is_restarting_for_release(service, stop.at, reading.telemetry) or _only_exporter_failed(service, reading):
+        return None
+
+    caller_errors = _errors_of_callers(service, stop.at, reading)
+    worst = max(caller_errors, key=lambda errors: errors.increase, default=None)
+    if worst is not None and worst.increase > _MIN_ERROR_RATIO_INCREASE:
+        peak = amount(worst.peak, worst.series.unit)
+        impact = Clue("metrics", f"Errors in {worst.series.service}, which calls {service}, rose to {peak}.", STRONG)
+        return Lead(service, "service_down", stop.at, (stop, impact), concern=1.0)
+
+    callers_are_healthy = bool(caller_errors) and until - stop.at > _MAX_METRIC_DELAY_SECONDS
+    if no_instances is None or callers_are_healthy:
+        return None  # No caller is affected, so the service is running unobserved or is not needed.
+    return Lead(service, "service_down", stop.at, (stop,), concern=_CONCERN_BEFORE_IMPACT)
+
+
+def _no_instances_clue(metrics: list[MetricSeries], until: float) -> Clue | None:
+    """Return a clue if an instance count fell to zero.
 
     One sample is strong evidence, because instance counts are not noisy.
     """
-    stop = stop_of(series, until)
-    if stop is None:
-        return None
-    fell = f"{metric_of(series.metric, series.service)} fell from {amount(stop.usual, series.unit)} to 0"
-    return Clue("metrics", f"{fell}, so no instance is running.", DECISIVE if stop.samples > 1 else STRONG, stop.at)
+    for series in metrics:
+        if stop := stop_of(series, until):
+            usual = amount(stop.usual, series.unit)
+            what = f"{metric_of(series.metric, series.service)} fell from {usual} to 0, so no instance is running."
+            return Clue("metrics", what, DECISIVE if stop.samples > 1 else STRONG, stop.at)
+    return None
 
 
-def _silent_since(service: ServiceName, own: list[MetricSeries], until: float) -> float | None:
-    """Return when a service's last series ended, in seconds since the epoch, or None if any series is still
-    reporting.
-    """
-    ends: list[float] = []
-    for series in own:
+def _silence_clue(service: ServiceName, metrics: list[MetricSeries], until: float) -> Clue | None:
+    """Return a clue if all series of a service have ended."""
+    end_times: list[float] = []
+    for series in metrics:
         times, _ = clean(series.timestamps, series.values)
-        if times.size < _FEWEST:
+        if times.size < _MIN_SAMPLES:
             continue
-        if until - times[-1] <= _LATE_SAMPLES * _step(times) + _NOTICED_SECONDS:
+        if _is_reporting(times, until):
             return None
-        ends.append(float(times[-1]))
-    return max(ends) if len(ends) >= _FEWEST else None
+        end_times.append(float(times[-1]))
+    if len(end_times) < _MIN_SILENT_SERIES:
+        return None
+    return Clue("metrics", f"{service} stopped reporting metrics.", SUPPORTING, max(end_times))
 
 
-@dataclass(frozen=True, slots=True)
-class _Callers:
-    """The state of a service's callers since the service stopped.
-
-    Attributes:
-        measured: Whether any caller's error ratio is known.
-        failing: A sentence about the caller with the most errors, or an empty string if none is failing.
-    """
-
-    measured: bool
-    failing: str
+def _only_exporter_failed(service: ServiceName, reading: IncidentReading) -> bool:
+    """Return whether a service is running, although its exporter cannot connect to it."""
+    kinds = {observation.kind for observation in reading.observations if observation.about == service}
+    return "unmonitored" in kinds or "connections_full" in kinds
 
 
-def _callers(
-    service: ServiceName, onset: float, by_service: dict[ServiceName, list[MetricSeries]], graph: CallGraph
-) -> _Callers:
-    measured, worst, failing = False, _FAILING, ""
-    for caller in sorted(graph.callers.get(service, frozenset())):
-        for series in by_service.get(caller, ()):
-            meaning = meaning_of(series.metric, series.unit)
-            if meaning.kind != "errors" or not meaning.share:
-                continue
-            times, values = clean(series.timestamps, series.values)
-            before, since = values[times < onset - _step(times)], values[times >= onset - _step(times)]
-            if not before.size or not since.size:
-                continue
-            measured = True
-            whole = meaning.capacity(series.unit, float(values.max())) or 1.0
-            added = (float(since.max()) - float(np.median(before))) / whole
-            if added > worst:
-                worst = added
-                failing = (
-                    f"Errors in {caller}, which calls {service}, rose to {amount(float(since.max()), series.unit)}."
-                )
-    return _Callers(measured, failing)
+def _errors_of_callers(service: ServiceName, stopped_at: float, reading: IncidentReading) -> list[_CallerErrors]:
+    """Return each error ratio of a service's callers that is known both before and after the service stopped."""
+    caller_errors = []
+    for caller in sorted(reading.graph.callers.get(service, frozenset())):
+        for series in reading.series.get(caller, ()):
+            if errors := _error_ratio_since(series, stopped_at):
+                caller_errors.append(errors)
+    return caller_errors
 
 
-def _step(times: np.ndarray[tuple[int, ...], np.dtype[np.float64]]) -> float:
+def _error_ratio_since(series: MetricSeries, stopped_at: float) -> _CallerErrors | None:
+    meaning = meaning_of(series.metric, series.unit)
+    if meaning.kind != "errors" or not meaning.share:
+        return None
+    times, values = clean(series.timestamps, series.values)
+    is_after = times >= stopped_at - _step_seconds(times)
+    before, after = values[~is_after], values[is_after]
+    if not before.size or not after.size:
+        return None
+    scale = meaning.capacity(series.unit, float(values.max())) or 1.0
+    peak = float(after.max())
+    return _CallerErrors(series, peak=peak, increase=(peak - float(np.median(before))) / scale)
+
+
+def _is_reporting(times: FloatArray, until: float) -> bool:
+    return bool(until - times[-1] <= _MAX_MISSED_SAMPLES * _step_seconds(times) + _MAX_METRIC_DELAY_SECONDS)
+
+
+def _step_seconds(times: FloatArray) -> float:
     return float(np.median(np.diff(times))) if times.size > 1 else 0.0

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import Literal
 
 from ....domain.base import ServiceName
+from ....domain.findings import FaultKind
 from ....domain.telemetry import LogRecord
 from ....domain.texts.wording import metric_of
 from ...anomalies.deviations import Deviation, clean
@@ -18,44 +19,32 @@ from ..registry import shared_lead_rule
 from ..resources import GROWN, jumped, own_strength, traffic_factor
 
 Filler = Literal["logs", "temporary", "data"]
+"""The kind of files that fill a volume."""
 
-_HORIZON_SECONDS, _SOON_SECONDS = 7200.0, 1800.0
-"""The time limits for forecasting that a volume will be full.
-
-The forecast looks `_HORIZON_SECONDS` ahead. A volume that will be full within `_SOON_SECONDS` is urgent. The trend is
-also measured over the last `_SOON_SECONDS`.
-"""
-_FLOODED = 3.0
-"""A slow volume is considered overloaded rather than broken if its load has grown by this factor."""
-_NEARLY_FULL = 0.9
+_FORECAST_HORIZON_SECONDS = 7200.0
+"""How far ahead the forecast looks. A volume that lasts longer is a risk rather than an incident."""
+_TREND_SECONDS = 1800.0
+"""The recent period over which the trend is measured, so that the forecast follows the current rate."""
+_URGENT_SECONDS = 1800.0
+"""A volume that will be full within this time is urgent, because little time is left to free or add space."""
+_URGENT_USAGE = 0.9
+"""A volume that uses this share of its capacity is urgent whatever its trend, because one burst can fill it."""
+_URGENT_CONCERN = 1.0
+_NON_URGENT_CONCERN = 0.3
+"""The severity, in [0, 1], of a volume that is filling but still has room and time."""
+_MIN_EXHAUSTION_STRENGTH = 0.5
+"""How clearly, in [0, 1], a metric of free space must show exhaustion for a slow volume to count as full."""
+_MIN_OVERLOAD_GROWTH_FACTOR = 3.0
+"""A slow volume is considered overloaded rather than broken if its load has grown by more than this factor."""
+_SLOW_VOLUME_CONCERN_SHARE = 0.5
+"""The severity of a slow volume, as a share of its service's symptoms. Unlike a full one, it still accepts writes."""
 
 
 @shared_lead_rule
 def filling_volume(reading: IncidentReading) -> Iterator[Lead]:
     """Suggest a full disk when a volume is filling steadily, or is full while writes fail."""
-    for d in (d for d in reading.harmful if (d.meaning.kind, d.meaning.resource) == ("saturation", "disk")):
-        service, until = d.series.service, _seconds_until_full(d)
-        failing = [
-            f
-            for f in reading.harmful
-            if (f.series.service, f.meaning.kind, f.meaning.resource) == (service, "errors", "disk")
-        ]
-        clues = [*_logged(reading, service, "disk_fills", STRONG)]
-        clues += [Clue("metrics", sentence(each), STRONG * each.score, each.onset) for each in failing[:1]]
-        if jumped(d) and not failing:
-            clues.append(
-                Clue(
-                    "metrics",
-                    f"{metric_of(d.series.metric, service)} jumped suddenly, but all writes succeed.",
-                    REFUTING,
-                )
-            )
-        elif until and not jumped(d):
-            clues.append(
-                Clue("metrics", f"The volume is filling steadily and will be full in {until / 60:.0f} min.", STRONG)
-            )
-        near = (d.fullness or 0.0) >= _NEARLY_FULL or (until is not None and until < _SOON_SECONDS)
-        yield Lead(service, "disk_full", d.onset, tuple(clues), 1.0 if near else 0.3)
+    for usage in filter(_is_disk_usage, reading.harmful):
+        yield _full_disk_lead(usage, reading)
 
 
 @shared_lead_rule
@@ -64,49 +53,107 @@ def slow_volume(reading: IncidentReading) -> Iterator[Lead | Passing]:
 
     If planned work explains it, predict that the problem will end by itself.
     """
-    full = {lead.service for lead in filling_volume(reading) if isinstance(lead, Lead) and lead.support > 0}
-    full |= {
-        d.series.service
-        for d in reading.harmful
-        if d.meaning.remaining and d.meaning.resource == "disk" and own_strength(d) > 0.5
-    }
-    for d in (d for d in reading.harmful if d.meaning.kind == "io"):
-        service, grown = d.series.service, traffic_factor(d.series.service, reading.deviations)
-        if planned := announcement(reading.telemetry.changes, "volume_work", service, d.onset):
-            what = f"Planned work on {service} ({quoted(planned.summary)}) slows its volume until the work ends."
+    for slowdown in reading.harmful:
+        if slowdown.meaning.kind != "io":
+            continue
+        service = slowdown.series.service
+        if work := announcement(reading.telemetry.changes, "volume_work", service, slowdown.onset):
+            what = f"Planned work on {service} ({quoted(work.summary)}) slows its volume until the work ends."
             yield Passing(service, Clue("changes", what, ANNOUNCED))
-        elif service not in full and all(
-            (each.about, each.kind) != (service, "out_of_space") for each in reading.observations
-        ):
-            clues = [
-                Clue("metrics", sentence(d), DECISIVE * d.score, d.onset),
-                *_logged(reading, service, "slow_disk", SUPPORTING),
-            ]
-            if grown > GROWN:
-                what = f"Requests to {service} grew to {multiple(grown)} times the usual rate."
-                clues.append(Clue("metrics", what, SLIGHT if grown > _FLOODED else -SUPPORTING))
-            concern = reading.symptomatic.get(service, 0.0) / 2
-            yield Lead(service, "overload" if grown > _FLOODED else "node_failure", d.onset, tuple(clues), concern)
+        elif not _is_running_out_of_space(service, reading):
+            yield _slow_volume_lead(slowdown, reading)
 
 
 def what_fills(logs: tuple[LogRecord, ...], service: ServiceName, since: float) -> Filler:
     """Return what is filling a volume according to the service's recent logs, or `data` if the logs do not say."""
-    own = [record.message for record in logs if record.service == service and record.at.timestamp() >= since]
+    messages = [record.message for record in logs if record.service == service and record.at.timestamp() >= since]
     fillers: tuple[Filler, ...] = ("temporary", "logs")
-    said = Counter(filler for message in own for filler in fillers if says(f"{filler}_on_disk", message))
-    return max(said, key=said.__getitem__, default="data")
+    mentions: Counter[Filler] = Counter()
+    for message in messages:
+        mentions.update(filler for filler in fillers if says(f"{filler}_on_disk", message))
+    return max(mentions, key=lambda filler: mentions[filler], default="data")
 
 
-def _logged(reading: IncidentReading, service: ServiceName, topic: str, strength: float) -> list[Clue]:
-    own = [p for p in reading.patterns if p.service == service and says(topic, p.example)]
-    return [Clue("logs", p.sentence, strength, p.first_seen.timestamp()) for p in own[:1]]
+def _is_disk_usage(deviation: Deviation) -> bool:
+    return deviation.meaning.kind == "saturation" and deviation.meaning.resource == "disk"
 
 
-def _seconds_until_full(deviation: Deviation) -> float | None:
+def _full_disk_lead(usage: Deviation, reading: IncidentReading) -> Lead:
+    """Collect the clues for and against a full disk, given a rise in the volume's usage."""
+    service = usage.series.service
+    seconds_left = _seconds_until_full(usage)
+    write_errors = _write_errors(service, reading)
+    is_jump = jumped(usage)
+
+    clues = _log_clues(service, reading, topic="disk_fills", strength=STRONG)
+    if write_errors is not None:
+        clues.append(Clue("metrics", sentence(write_errors), STRONG * write_errors.score, write_errors.onset))
+    elif is_jump:
+        what = f"{metric_of(usage.series.metric, service)} jumped suddenly, but all writes succeed."
+        clues.append(Clue("metrics", what, REFUTING))
+    if seconds_left and not is_jump:
+        what = f"The volume is filling steadily and will be full in {seconds_left / 60:.0f} min."
+        clues.append(Clue("metrics", what, STRONG))
+
+    is_nearly_full = (usage.fullness or 0.0) >= _URGENT_USAGE
+    is_full_soon = seconds_left is not None and seconds_left < _URGENT_SECONDS
+    concern = _URGENT_CONCERN if is_nearly_full or is_full_soon else _NON_URGENT_CONCERN
+    return Lead(service, "disk_full", usage.onset, tuple(clues), concern=concern)
+
+
+def _seconds_until_full(usage: Deviation) -> float | None:
     """Return the seconds until a volume is full at its current trend, or None if it is not expected to fill."""
-    if deviation.capacity is None:
+    if usage.capacity is None:
         return None
-    times, values = clean(deviation.series.timestamps, deviation.series.values)
-    recent = times >= max(deviation.onset, times[-1] - _SOON_SECONDS)
-    forecast = time_to_limit(times[recent], values[recent], deviation.capacity, "above", _HORIZON_SECONDS)
+    times, values = clean(usage.series.timestamps, usage.series.values)
+    recent = times >= max(usage.onset, times[-1] - _TREND_SECONDS)
+    forecast = time_to_limit(times[recent], values[recent], usage.capacity, "above", _FORECAST_HORIZON_SECONDS)
     return forecast.seconds if forecast is not None else None
+
+
+def _write_errors(service: ServiceName, reading: IncidentReading) -> Deviation | None:
+    """Return the most important rise in a service's disk errors, or None."""
+    for deviation in reading.harmful:
+        meaning = deviation.meaning
+        if deviation.series.service == service and meaning.kind == "errors" and meaning.resource == "disk":
+            return deviation
+    return None
+
+
+def _is_running_out_of_space(service: ServiceName, reading: IncidentReading) -> bool:
+    """Return whether any metric or observation shows that a service's volume is full or filling up."""
+    if any(_shows_full_disk(d, reading) for d in reading.harmful if d.series.service == service):
+        return True
+    return any(each.about == service and each.kind == "out_of_space" for each in reading.observations)
+
+
+def _shows_full_disk(deviation: Deviation, reading: IncidentReading) -> bool:
+    if _is_disk_usage(deviation) and _full_disk_lead(deviation, reading).support > 0:
+        return True
+    is_free_space = deviation.meaning.remaining and deviation.meaning.resource == "disk"
+    return is_free_space and own_strength(deviation) > _MIN_EXHAUSTION_STRENGTH
+
+
+def _slow_volume_lead(slowdown: Deviation, reading: IncidentReading) -> Lead:
+    """Suggest an overload if the slow volume's service has far more traffic, and a failing machine otherwise."""
+    service = slowdown.series.service
+    growth = traffic_factor(service, reading.deviations)
+    is_overloaded = growth > _MIN_OVERLOAD_GROWTH_FACTOR
+
+    clues = [Clue("metrics", sentence(slowdown), DECISIVE * slowdown.score, slowdown.onset)]
+    clues += _log_clues(service, reading, topic="slow_disk", strength=SUPPORTING)
+    if growth > GROWN:
+        what = f"Requests to {service} grew to {multiple(growth)} times the usual rate."
+        clues.append(Clue("metrics", what, SLIGHT if is_overloaded else -SUPPORTING))
+
+    fault: FaultKind = "overload" if is_overloaded else "node_failure"
+    concern = _SLOW_VOLUME_CONCERN_SHARE * reading.symptomatic.get(service, 0.0)
+    return Lead(service, fault, slowdown.onset, tuple(clues), concern=concern)
+
+
+def _log_clues(service: ServiceName, reading: IncidentReading, *, topic: str, strength: float) -> list[Clue]:
+    """Return a clue for the service's first log pattern about a topic, or an empty list if there is none."""
+    for pattern in reading.patterns:
+        if pattern.service == service and says(topic, pattern.example):
+            return [Clue("logs", pattern.sentence, strength, pattern.first_seen.timestamp())]
+    return []

@@ -15,33 +15,33 @@ from ....domain.telemetry import FloatArray
 from ....domain.texts.wording import number
 from ...anomalies.departure import QUIET, Departure, departure_of
 from ...call_graph import reached_from
-from .blame import Calls, blame_of, callees_seen
-from .excess_errors import CallMetrics, Excess, Harm, course_of, excess_of
+from .blame import Calls, blame_of, measured_callees
+from .excess_errors import CallMetrics, Excess, Harm, excess_of, severity_of
 
-SIGNIFICANT = 0.01
+SIGNIFICANCE_LEVEL = 0.01
 """The accepted probability of reporting a cause when nothing is wrong."""
-_LOOKS = 2
+_TEST_COUNT = 2
 """The number of tests in the correction for multiple testing.
 
 One test examines the alerting service alone, and the other includes its dependencies.
 """
-_HOPELESS = 0.2
-"""The dependencies are not tested if the alerting service's own tail probability (p-value) is above this value."""
-_STAYED, _MOVED = 1.0, 10.0
-"""How far a service's level is assumed to have drifted since the reference period.
+_MAX_TARGET_P_VALUE = 0.2
+"""The dependencies are not tested if the alerting service's own p-value is above this, because it looks normal."""
+_SMALL_DRIFT = 1.0
+"""How far levels are assumed to have drifted since the reference period, in standard deviations of a sample."""
+_LARGE_DRIFT = 10.0
+"""The drift that is assumed if the window has its own healthy samples. They are then trusted over the reference."""
+_MIN_CORRELATION_SAMPLES = 8
+"""The number of reference samples below which a correlation is mostly chance."""
+_BLAME_EXPONENT = 1.75
+"""The exponent that converts blame to a probability.
 
-Both values are in standard deviations of a sample. `_STAYED` applies to stable levels, and `_MOVED` applies to levels
-that drift.
+It was fitted on simulated systems with faults in any service. The tests use different seeds.
 """
-_LEAST_ROWS = 8
-"""The minimum number of reference samples needed to compute a correlation."""
-_SHARPNESS, _UNSEEN = 1.75, 0.01
-"""The exponent that converts blame to a probability, and the probability that no listed service is the cause.
-
-Both were fitted on simulated systems with faults in any service. The tests use different seeds.
-"""
-_LEAST_BLAME = 1e-3
-"""The minimum blame for a service to be listed as a suspect."""
+_UNLISTED_CAUSE_PROBABILITY = 0.01
+"""The probability that no listed service is the cause. It was fitted together with `_BLAME_EXPONENT`."""
+_MIN_BLAME = 1e-3
+"""The share of the blame that a service needs to be listed as a suspect. The walk leaves traces of it everywhere."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,89 +85,137 @@ def localise(calls: Calls, target: str, alerted: CallMetrics) -> Localisation:
     if target not in alerted.nodes:
         raise ValueError(f"the alerting service {target!r} is not among the {len(alerted.nodes)} with metrics")
     column = alerted.nodes.index(target)
-    past, now = alerted.reference[:, column], alerted.window[:, column]
-    departure = departure_of(past, now)
-    excess = _excess(departure, past[np.isfinite(past)], now, alerted)
-    chance = min(1.0, _LOOKS * departure.probability)
-    if chance > SIGNIFICANT:
-        chance = min(chance, _LOOKS * _with_callees(departure, calls, target, alerted, excess))
-    if chance > SIGNIFICANT:
+    departure = departure_of(alerted.reference[:, column], alerted.window[:, column])
+    excess = _excess_during_problem(alerted, column, departure)
+    chance = min(1.0, _TEST_COUNT * departure.probability)
+    if chance > SIGNIFICANCE_LEVEL:
+        chance = min(chance, _TEST_COUNT * _p_value_with_dependencies(departure, calls, target, alerted, excess))
+    if chance > SIGNIFICANCE_LEVEL:
         return Localisation(chance, ())
-    blame = blame_of(calls, target, alerted.nodes, excess)
-    named = sorted((node for node in blame if blame[node] >= _LEAST_BLAME), key=lambda node: (-blame[node], node))
-    whole = sum(blame[node] ** _SHARPNESS for node in named) / (1.0 - _UNSEEN)
-    suspects = (Suspect(n, blame[n] ** _SHARPNESS / whole, _evidence(n, calls, target, alerted, excess)) for n in named)
+
+    probabilities = _cause_probabilities(blame_of(calls, target, alerted.nodes, excess))
+    suspects = (
+        Suspect(node, probability, _evidence(node, calls, target, alerted, excess))
+        for node, probability in probabilities.items()
+    )
     return Localisation(chance, tuple(suspects))
 
 
-def _excess(departure: Departure, usual: FloatArray, now: FloatArray, metrics: CallMetrics) -> Excess:
+def _excess_during_problem(metrics: CallMetrics, target_column: int, departure: Departure) -> Excess:
     """Return the latency or errors that each node added.
 
-    The baseline is the period in which the alerting service's samples were lowest. If that service's whole level has
-    shifted, the baseline is the reference period instead.
+    If the alerting service rose within the window, the baseline is the period in which its samples were lowest.
+    Otherwise, the baseline is the reference period.
     """
-    if departure.rise <= departure.level and departure.rise < 1.0:
-        return excess_of(metrics, course_of(now, float(np.quantile(now[np.isfinite(now)], QUIET))), _MOVED)
-    return excess_of(metrics, course_of(now, float(np.median(usual)) if usual.size else 0.0), _STAYED)
+    window = metrics.window[:, target_column]
+    rose_within_window = departure.rise <= departure.level and departure.rise < 1.0
+    if rose_within_window:
+        healthy_value = float(np.quantile(window[np.isfinite(window)], QUIET))
+        return excess_of(metrics, severity_of(window, healthy_value), _LARGE_DRIFT)
+    reference = metrics.reference[:, target_column]
+    reference = reference[np.isfinite(reference)]
+    healthy_value = float(np.median(reference)) if reference.size else 0.0
+    return excess_of(metrics, severity_of(window, healthy_value), _SMALL_DRIFT)
 
 
-def _with_callees(departure: Departure, calls: Calls, target: str, metrics: CallMetrics, excess: Excess) -> float:
-    """Return the lowest tail probability from combining the target with each dependency (Fisher 1925, s. 21.1).
+def _p_value_with_dependencies(
+    departure: Departure, calls: Calls, target: str, metrics: CallMetrics, excess: Excess
+) -> float:
+    """Return the lowest p-value from combining the target with each dependency that has an excess."""
+    # Taking the better of two tests doubles the p-value (Bonferroni correction).
+    target_p_value = min(1.0, 2 * min(departure.probability, departure.blip))
+    if target_p_value > _MAX_TARGET_P_VALUE:
+        return 1.0
+    target_reference = metrics.reference[:, metrics.nodes.index(target)]
+    dependencies = set(reached_from(target, calls))
+    columns = [column for column, node in enumerate(metrics.nodes) if node in dependencies]
+    lowest = 1.0
+    for column in columns:
+        if excess.total[column] > 0.0:
+            reference = metrics.reference[:, column]
+            p_value = departure_of(reference, metrics.window[:, column]).probability
+            corrected = min(1.0, len(columns) * p_value)
+            correlation = _correlation(target_reference, reference)
+            lowest = min(lowest, _combine_p_values(target_p_value, corrected, correlation))
+    return lowest
+
+
+def _combine_p_values(first: float, second: float, correlation: float) -> float:
+    """Combine the p-values of two services (Fisher 1925, s. 21.1).
 
     Two services that always rise together count as one piece of evidence. The more they are correlated in the reference
     period, the closer the result is to the geometric mean of the two probabilities (Brown 1975).
     """
-    at_target = min(1.0, 2.0 * min(departure.probability, departure.blip))
-    if at_target > _HOPELESS:
-        return 1.0
-    column = metrics.nodes.index(target)
-    reached = set(reached_from(target, calls))
-    columns = [i for i, node in enumerate(metrics.nodes) if node in reached]
-    least = 1.0
-    for i in columns:
-        if excess.total[i] > 0.0:
-            tail = departure_of(metrics.reference[:, i], metrics.window[:, i]).probability
-            product = max(at_target * min(1.0, len(columns) * tail), float(np.finfo(np.float64).tiny))
-            together = _correlation(metrics.reference[:, column], metrics.reference[:, i])
-            apart = float(np.log(product * (1.0 - np.log(product))))
-            least = min(least, float(np.exp((1.0 - together) * apart + together * np.log(product) / 2.0)))
-    return least
+    product = max(first * second, float(np.finfo(np.float64).tiny))
+    log_if_independent = float(np.log(product * (1.0 - np.log(product))))
+    log_if_identical = np.log(product) / 2
+    return float(np.exp((1.0 - correlation) * log_if_independent + correlation * log_if_identical))
 
 
-def _correlation(one: FloatArray, other: FloatArray) -> float:
+def _correlation(first: FloatArray, second: FloatArray) -> float:
     """Return Spearman's correlation, clamped to [0, 1].
 
     It is 1 if there are too few samples, and 0 for a constant series.
     """
-    both = np.isfinite(one) & np.isfinite(other)
-    if int(both.sum()) < _LEAST_ROWS:
+    in_both = np.isfinite(first) & np.isfinite(second)
+    if int(in_both.sum()) < _MIN_CORRELATION_SAMPLES:
         return 1.0
-    ranks = [np.searchsorted(np.sort(each[both]), each[both]).astype(np.float64) for each in (one, other)]
-    centred = [each - each.mean() for each in ranks]
-    size = float(np.sqrt((centred[0] @ centred[0]) * (centred[1] @ centred[1])))
-    return max(0.0, float(centred[0] @ centred[1]) / size) if size > 0.0 else 0.0
+    first_ranks = _centred_ranks(first[in_both])
+    second_ranks = _centred_ranks(second[in_both])
+    norm = float(np.sqrt((first_ranks @ first_ranks) * (second_ranks @ second_ranks)))
+    return max(0.0, float(first_ranks @ second_ranks) / norm) if norm > 0.0 else 0.0
+
+
+def _centred_ranks(values: FloatArray) -> FloatArray:
+    ranks = np.searchsorted(np.sort(values), values).astype(np.float64)
+    return np.asarray(ranks - ranks.mean())
+
+
+def _cause_probabilities(blame: dict[str, float]) -> dict[str, float]:
+    """Convert the nodes' blame to the probability that each is the cause, most likely first."""
+    suspects = sorted((node for node in blame if blame[node] >= _MIN_BLAME), key=lambda node: (-blame[node], node))
+    weights = {node: blame[node] ** _BLAME_EXPONENT for node in suspects}
+    total = sum(weights.values()) / (1.0 - _UNLISTED_CAUSE_PROBABILITY)
+    return {node: weight / total for node, weight in weights.items()}
 
 
 def _evidence(node: str, calls: Calls, target: str, metrics: CallMetrics, excess: Excess) -> tuple[str, ...]:
-    amount = dict(zip(metrics.nodes, excess.total.tolist(), strict=True))
-    added = amount.get(node, 0.0)
+    """Return the sentences that explain why a node is a suspect."""
+    totals = dict(zip(metrics.nodes, excess.total.tolist(), strict=True))
+    added = totals.get(node, 0.0)
     if added <= 0.0:
         return (f"{node} shows no clear rise itself, but none of its dependencies explains the problem.",)
-    i = metrics.nodes.index(node)
-    was, became = _worded(metrics.harm, float(excess.usual[i])), _worded(metrics.harm, float(excess.level[i]))
-    what, unit = ("latency", "s of waiting") if metrics.harm == "latency" else ("error rate", "failed requests")
-    in_step = f", at the same time as that of {target}" if node != target else ""
-    said = [f"The {what} of {node} rose from {was} to {became}{in_step}."]
-    if node != target and amount[target] > 0.0:
-        share = added / amount[target]
-        part = f"or {share:.0%} of" if share <= 1.0 else "which is enough to explain all of"
-        said.append(f"In total, that added {number(added)} {unit}, {part} the increase at {target}.")
-    if not (measured := callees_seen(calls, node, amount)):
-        return tuple(said)
-    below = sum(amount[c] for c in measured)
-    part = f"{min(1.0, below / added):.0%}" if round(below / added, 2) else "None"
-    return (*said, f"{part} of the increase came from its measured dependencies.")
+    sentences = [_describe_rise(node, target, metrics, excess)]
+    if node != target and totals[target] > 0.0:
+        sentences.append(_describe_contribution(added, target, totals[target], metrics.symptom))
+    if callees := measured_callees(calls, node, totals):
+        sentences.append(_describe_inherited_share(sum(totals[callee] for callee in callees) / added))
+    return tuple(sentences)
 
 
-def _worded(harm: Harm, value: float) -> str:
-    return f"{number(1000 * value)} ms" if harm == "latency" else f"{value * 100:.3g}%"
+def _describe_rise(node: str, target: str, metrics: CallMetrics, excess: Excess) -> str:
+    column = metrics.nodes.index(node)
+    before = _format_value(float(excess.usual[column]), metrics.symptom)
+    after = _format_value(float(excess.level[column]), metrics.symptom)
+    quantity = "latency" if metrics.symptom == "latency" else "error rate"
+    if node == target:
+        return f"The {quantity} of {node} rose from {before} to {after}."
+    return f"The {quantity} of {node} rose from {before} to {after}, at the same time as that of {target}."
+
+
+def _describe_contribution(added: float, target: str, added_at_target: float, symptom: Harm) -> str:
+    unit = "s of waiting" if symptom == "latency" else "failed requests"
+    share = added / added_at_target
+    if share <= 1.0:
+        return f"In total, that added {number(added)} {unit}, or {share:.0%} of the increase at {target}."
+    return f"In total, that added {number(added)} {unit}, which is enough to explain all of the increase at {target}."
+
+
+def _describe_inherited_share(share: float) -> str:
+    if round(share, 2) == 0:
+        return "None of the increase came from its measured dependencies."
+    return f"{min(1.0, share):.0%} of the increase came from its measured dependencies."
+
+
+def _format_value(value: float, symptom: Harm) -> str:
+    return f"{number(1000 * value)} ms" if symptom == "latency" else f"{value * 100:.3g}%"
