@@ -15,7 +15,7 @@ from incident_commander.agents import diagnosis
 from incident_commander.analysis.logs.templates import mining, varying
 from incident_commander.analysis.logs.templates.scanning import Scanner
 from incident_commander.analysis.meaning import symptoms
-from incident_commander.analysis.observations.courses import Course
+from incident_commander.analysis.observations.series.baseline import SplitSeries
 from incident_commander.analysis.root_cause.gathering import Gathered
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.findings import Impact
@@ -45,7 +45,7 @@ def reused_results() -> Iterator[None]:
         (mining, "Scanner", cache(_caching(mining.Scanner))),
         (varying, "condensed", cache(varying.condensed)),
         (symptoms, "kinds_said", cache(symptoms.kinds_said)),
-        (Course, "of", staticmethod(cache(Course.of))),
+        (SplitSeries, "of", staticmethod(cache(SplitSeries.of))),
         (stages, "observe", _once_at_each_moment(stages.observe)),
         (diagnosis, "gather", _once_for_each_reading(diagnosis.gather)),
     )

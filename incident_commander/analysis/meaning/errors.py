@@ -1,24 +1,37 @@
 """Reads an error for its reason. Log lines, the labels of metrics, events and failed spans all take this path."""
 
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache, lru_cache
+from typing import NamedTuple
 
 from ...domain.findings import FaultKind
-from .observation_kinds import CONNECTING, observation_kind, observation_kinds
+from .observation_kinds import NOT_REACHED, observation_kind, observation_kinds
 
-_HEAD, _TAIL = 700, 400
-"""How much of a long message is read. A stack trace has its reason at the start or at the end."""
-_BEFORE, _LONGEST = 90, 170
-_FRAME = re.compile(r'^(?:\s+(?:at |File "|\S)|.{0,120}?\bSTATEMENT:  ).*', re.MULTILINE)
+MAX_HEAD_CHARACTERS = 700
+"""How much of the start of a long message is read. A Java stack trace has its reason there."""
+MAX_TAIL_CHARACTERS = 400
+"""How much of the end of a long message is read. A Python stack trace has its reason there."""
+MAX_EXCERPT_CHARACTERS = 170
+"""The length of a quotation, which must fit into a notification."""
+MAX_CHARACTERS_BEFORE_REASON = 90
+"""How much of a shortened quotation may come before the reason, so that the reason is not cut off."""
+MAX_HEDGE_DISTANCE_CHARACTERS = 30
+"""A word such as "perhaps" refers to a reason only if it comes this shortly before it."""
+MIN_SPECIFIC_WEIGHT = 0.5
+"""The phrases of a kind with less weight, such as "bad gateway", are tried only after the hints of all kinds."""
+
+_CODE_LINE = re.compile(r'^(?:\s+(?:at |File "|\S)|.{0,120}?\bSTATEMENT:  ).*', re.MULTILINE)
 """Matches the lines that show code or a query rather than what went wrong."""
 _ONLY_MENTIONED = re.compile(r"(?<![\w.])[A-Z]\w*(?:Error|Exception)(?= [a-z])|-XX:\S+|\b\w+ ?= ?\d\w*")
 """Matches the settings and the names of exceptions that a routine line merely mentions."""
-_HEDGED = re.compile(r"\b(?:perhaps|possibl[ey]|probably|maybe|might|may (?:be|have))\b")
+_HEDGE = re.compile(r"\b(?:perhaps|possibl[ey]|probably|maybe|might|may (?:be|have))\b")
 """Matches the words with which a program guesses at a reason."""
 _HEADER = re.compile(
     r"^(?:Caused by: |.{0,120}?\b(?:(?i:error|warn(?:ing)?)|FATAL|INFO|LOG)\b[\]: -]+(?:[\d#]+: \*\d+ )?)"
 )
+"""Matches the start of a line up to its level, which usually holds the time and the logger."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +39,8 @@ class ParsedError:
     """Why an operation failed.
 
     Attributes:
-        form: The name of the form of observation.
+        kind: The name of the kind of observation.
+        is_vague: Whether the text only suggests that kind.
         line: The line that gives the reason, which may also name the operation and the dependency.
         excerpt: The part of that line that is worth quoting. This is untrusted text.
     """
@@ -37,50 +51,96 @@ class ParsedError:
     excerpt: str
 
 
+class _Matcher(NamedTuple):
+    """All phrases, or all hints, of one kind of observation."""
+
+    kind: str
+    pattern: re.Pattern[str]
+    is_vague: bool
+
+
 @lru_cache(maxsize=8192)
 def parse_error(text: str, *, is_routine: bool = False) -> ParsedError | None:
-    """Return the most telling reason that a text gives, or None.
+    """Return the most specific reason that a text gives, or None.
 
     Args:
         is_routine: Whether the text was logged below the level of a warning.
     """
-    text = _FRAME.sub("", text if len(text) <= _HEAD + _TAIL else f"{text[:_HEAD]}\n{text[-_TAIL:]}")
-    text = _ONLY_MENTIONED.sub(lambda found: " " * len(found[0]), text) if is_routine else text
+    text = _relevant_part(text, is_routine=is_routine)
     lower = text.lower()
-    for form, is_vague, pattern in _patterns():
-        if found := pattern.search(lower):
-            start = text.rfind("\n", 0, found.start()) + 1
-            line = text[start:].partition("\n")[0]
-            is_vague = is_vague or bool(_HEDGED.search(lower, max(start, found.start() - 30), found.start()))
-            return ParsedError(form, is_vague, line, excerpt_of(line, found.start() - start))
+    for matcher in _matchers():
+        match = matcher.pattern.search(lower)
+        if match is None:
+            continue
+        line_start = text.rfind("\n", 0, match.start()) + 1
+        line = text[line_start:].partition("\n")[0]
+        hedge_start = max(line_start, match.start() - MAX_HEDGE_DISTANCE_CHARACTERS)
+        is_hedged = _HEDGE.search(lower, hedge_start, match.start()) is not None
+        return ParsedError(
+            kind=matcher.kind,
+            is_vague=matcher.is_vague or is_hedged,
+            line=line,
+            excerpt=excerpt_of(line, match.start() - line_start),
+        )
     return None
 
 
 def fault_in(text: str) -> FaultKind | None:
     """Return the kind of fault that a message states by itself, or None. A failed call to a dependency states none."""
     reason = parse_error(text)
-    if reason is None or reason.is_vague or reason.kind in (*CONNECTING, "name_not_found"):
+    if reason is None or reason.is_vague or reason.kind in NOT_REACHED:
         return None
-    return next(reversed(observation_kind(reason.kind).faults), None)
+    # The earlier faults of a kind need further observations, which a message alone does not provide.
+    faults = observation_kind(reason.kind).faults
+    return faults[-1] if faults else None
 
 
 def excerpt_of(line: str, at: int = 0) -> str:
     """Return the part of a line around a position, without the line's level and logger."""
+    excerpt = line[_excerpt_start(line, at) :].partition("\n")[0]
+    if len(excerpt) <= MAX_EXCERPT_CHARACTERS:
+        return excerpt
+    shortened = excerpt[:MAX_EXCERPT_CHARACTERS]
+    whole_words = shortened.rpartition(" ")[0]
+    return f"{whole_words or shortened}…"
+
+
+def _excerpt_start(line: str, reason_at: int) -> int:
     header = _HEADER.match(line)
-    start = header.end() if header and header.end() <= (at or len(line) // 2) else 0
-    if len(line) - start > _LONGEST and at - start > _BEFORE:
-        start = line.find(" ", at - _BEFORE, at) + 1 or at
-    part = line[start:].partition("\n")[0]
-    return part if len(part) <= _LONGEST else f"{part[:_LONGEST].rpartition(' ')[0] or part[:_LONGEST]}…"
+    # A word such as "error" after the reason, or late in a line without one, belongs to the message.
+    max_header_end = reason_at or len(line) // 2
+    start = header.end() if header and header.end() <= max_header_end else 0
+    if len(line) - start <= MAX_EXCERPT_CHARACTERS or reason_at - start <= MAX_CHARACTERS_BEFORE_REASON:
+        return start
+    space = line.find(" ", reason_at - MAX_CHARACTERS_BEFORE_REASON, reason_at)
+    return space + 1 if space >= 0 else reason_at
+
+
+def _relevant_part(text: str, *, is_routine: bool) -> str:
+    if len(text) > MAX_HEAD_CHARACTERS + MAX_TAIL_CHARACTERS:
+        text = f"{text[:MAX_HEAD_CHARACTERS]}\n{text[-MAX_TAIL_CHARACTERS:]}"
+    text = _CODE_LINE.sub("", text)
+    if is_routine:
+        return _ONLY_MENTIONED.sub(lambda match: " " * len(match[0]), text)
+    return text
 
 
 @cache
-def _patterns() -> list[tuple[str, bool, re.Pattern[str]]]:
-    """Return each form's patterns. A hint at a specific reason comes before the phrases of the general ones."""
-    found = [
-        (name, is_vague and name != "changed", re.compile("|".join(each.pattern for each in phrases)))
-        for name, form in observation_kinds().items()
-        for is_vague, phrases in ((False, form.phrases), (True, form.hints))
-        if phrases
-    ]
-    return sorted(found, key=lambda each: 1 if each[1] else 0 if observation_kinds()[each[0]].weight >= 0.5 else 2)
+def _matchers() -> list[_Matcher]:
+    """Return the matchers in the order in which they are tried: specific phrases, hints, then general phrases."""
+    matchers = []
+    for name, kind in observation_kinds().items():
+        if kind.phrases:
+            matchers.append(_Matcher(name, _any_of(kind.phrases), is_vague=False))
+        if kind.hints:
+            # The hints of a change, such as "reloading", leave no doubt that something was changed.
+            matchers.append(_Matcher(name, _any_of(kind.hints), is_vague=name != "changed"))
+    stated = [each for each in matchers if not each.is_vague]
+    specific = [each for each in stated if observation_kind(each.kind).weight >= MIN_SPECIFIC_WEIGHT]
+    vague = [each for each in matchers if each.is_vague]
+    general = [each for each in stated if each not in specific]
+    return [*specific, *vague, *general]
+
+
+def _any_of(patterns: Sequence[re.Pattern[str]]) -> re.Pattern[str]:
+    return re.compile("|".join(each.pattern for each in patterns))

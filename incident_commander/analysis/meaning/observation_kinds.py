@@ -1,4 +1,4 @@
-"""Defines a fact, and loads the forms that it can take from `observation_kinds.toml`."""
+"""Loads the kinds of observation from `observation_kinds.toml`, and names the groups of kinds that belong together."""
 
 import re
 from collections.abc import Set
@@ -13,13 +13,25 @@ from ...domain.files.toml import load_toml
 from ...domain.findings import FaultKind
 
 CONNECTING = frozenset(("refused", "unreachable", "timed_out", "unavailable"))
-"""The forms that say that a dependency did not answer, but not why."""
+"""The kinds that say that a dependency did not answer, but not why."""
+NOT_REACHED = CONNECTING | {"name_not_found"}
+"""The kinds that say that a call got no answer from its dependency, or did not even find its address."""
 OF_CLOUD_ROLE = frozenset(("role_denied", "no_credentials"))
-"""The forms that say that a service cannot use its role in the cloud."""
+"""The kinds that say that a service cannot use its role in the cloud."""
+ACCESS_DENIED = OF_CLOUD_ROLE | {"bad_login", "forbidden"}
+"""The kinds that say that authentication or authorisation failed."""
+CALLER_MAY_CAUSE = NOT_REACHED | {"bad_login", "forbidden", "handshake", "missing_in_database", "read_only"}
+"""The errors about a dependency that a wrong setting in the caller also produces."""
+STOPPED = frozenset(("down", "hung"))
+"""The kinds that say that a process no longer answers at all."""
+EXHAUSTED = frozenset(("out_of_space", "out_of_memory", "memory_limit"))
+"""The kinds that say that a disk or the memory is full."""
+SIDE_EFFECTS = frozenset(("idle", "error", "new_message", "demand", "abandoned"))
+"""The kinds that a healthy component also shows when something near it fails."""
 
 
 class ObservationKind(Value):
-    """One form of observation. `observation_kinds.toml` explains the fields."""
+    """One kind of observation. `observation_kinds.toml` explains the fields."""
 
     statement: str
     weight: float = Field(gt=0)
@@ -39,17 +51,18 @@ class _File(Value):
 
 
 def observation_kind(name: str) -> ObservationKind:
+    """Return the kind with a name. Raise KeyError if `observation_kinds.toml` has none."""
     return _loaded().kinds[name]
 
 
 def observation_kinds() -> dict[str, ObservationKind]:
-    """Return the forms in the order in which their phrases are tried."""
+    """Return the kinds in the order in which their phrases are tried."""
     return _loaded().kinds
 
 
-def has_requirements(fault: FaultKind, seen: Set[str]) -> bool:
-    """Return whether the observations that a kind of fault requires are among those that were seen."""
-    return all(not alternatives.isdisjoint(seen) for alternatives in _loaded().requires.get(fault, ()))
+def has_requirements(fault: FaultKind, observed: Set[str]) -> bool:
+    """Return whether the observations that a kind of fault requires are among the observed kinds."""
+    return all(not alternatives.isdisjoint(observed) for alternatives in _loaded().requires.get(fault, ()))
 
 
 @cache

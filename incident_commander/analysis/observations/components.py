@@ -1,7 +1,7 @@
 """The components of a system, what each of them needs, and which of them an error or a label refers to."""
 
 import re
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 
 from ...domain.base import ServiceName
 from ...domain.discovery.draft import Address, Draft
@@ -13,51 +13,96 @@ from ..meaning import peer_labels
 from ..meaning.errors import ParsedError
 from ..meaning.observation_kinds import observation_kind
 
-_STORES = ("database", "cache", "queue", "storage")
-_WORKER = re.compile(r"worker|consumer|celery|sidekiq")
-_OF_FILE = re.compile(r"(?i:errno 13|eacces|\(13[:)]|\b(?:open|mkdir|rename|stat)\w* ['\"]?/)")
-_OF_REDIS_REPLICA = "write against a read only"
-_ANY_HOST = re.compile(r"(?:(?:\bto|host=?|tcp) ?['\"]?|://)((?:[a-z][a-z0-9-]*\.)+[a-z]{2,})(?=['\",]* port|:\d|/)")
-_EXTERNAL = re.compile(r"\b((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|ai))(?!\.?[\w@-])")
+MAX_CHARACTERS_SEARCHED = 800
+"""Dependencies are looked for in only this much of an error, to limit the time that a very long line takes."""
+
+_DATA_SERVERS = ("database", "cache", "queue")
+_STORES = (*_DATA_SERVERS, "storage")
+_APPLICATIONS = ("api", "worker", "unknown")
+_MACHINE_LABELS = ("instance", "node", "host", "nodename")
+_OTHER_PEER_LABELS = ("server", "target", "dependency")
+
+_WORKER_NAME = re.compile(r"worker|consumer|celery|sidekiq")
+_FILE_ACCESS = re.compile(r"(?i:errno 13|eacces|\(13[:)]|\b(?:open|mkdir|rename|stat)\w* ['\"]?/)")
+_REDIS_REPLICA_ERROR = "write against a read only"
+_PUBLIC_HOST = re.compile(r"\b((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|ai))(?!\.?[\w@-])")
+_CALLED_HOST = re.compile(r"(?:(?:\bto|host=?|tcp) ?['\"]?|://)((?:[a-z][a-z0-9-]*\.)+[a-z]{2,})(?=['\",]* port|:\d|/)")
+_FIRST_PART_OF_HOST = re.compile(r"(?<![\w./-])([a-z][\w-]{3,})\.[a-z][\w.-]*:\d")
+_PORT_OF_IP_ADDRESS = re.compile(r"\d\.\d+(:\d{2,5})\b")
+_WORD_SEPARATOR = re.compile(r"[^\w-]+|_")
 
 
 class Components:
-    """The services and machines that facts can be about."""
+    """The services and machines that observations can be about.
+
+    Attributes:
+        is_discovered: Whether the topology was discovered, so that it may lack services and calls.
+        is_partial: Whether calls may be missing, because the topology was discovered or has none.
+    """
 
     def __init__(
         self, topology: Topology, graph: CallGraph, names: Iterable[ServiceName], serving: Set[ServiceName]
     ) -> None:
         """`serving` holds the services that are known to answer requests."""
-        self.graph, self._draft = graph, Draft(topology)
+        self.graph = graph
+        self.is_discovered = topology.is_partial
+        self.is_partial = topology.is_partial or not topology.calls
+        self._draft = Draft(topology)
         # A database that is named after its host is still a database.
         self.machines = frozenset(ServiceName(each.name) for each in topology.machines).difference(self._draft.services)
-        for name in sorted({*names, *graph.callees, *graph.callers} - self.machines):
+        self._add_to_draft(names)
+
+        services = frozenset(self._draft.services)
+        uncalled = services.difference(graph.callers)
+        self._stores = self._of_kind(services, *_STORES)
+        self._workers = self._of_kind(services, "worker")
+        self._entry_points = self._of_kind(uncalled, "edge")
+        self._missing_a_caller = uncalled - self._entry_points - self._workers
+        # Something that is not called and answers no requests may be a worker, if requests are measured at all.
+        self._possible_workers = self._of_kind(uncalled - serving, "unknown") if serving else frozenset()
+
+    def _add_to_draft(self, names: Iterable[ServiceName]) -> None:
+        """Add the services and calls that only the telemetry knows."""
+        for name in sorted({*names, *self.graph.callees, *self.graph.callers} - self.machines):
             self._draft.add_service(name, "")
         for name in self._draft.services:
             self._draft.set_program(name, program_in_name(name), "")
-        self._draft.calls |= dict.fromkeys((one, other) for one, called in graph.callees.items() for other in called)
-        self.is_discovered = topology.is_partial
-        self.is_partial = topology.is_partial or not topology.calls
-        kinds = {name: self.kind_of(name) for name in self._draft.services}
-        uncalled = {name for name, kind in kinds.items() if name not in graph.callers and kind != "edge"}
-        self._workers = {name for name in kinds if kinds[name] == "worker"}
-        # Something that is not called and answers no requests may be a worker.
-        self._unasked = {name for name in uncalled - serving if kinds[name] == "unknown" and serving}
-        known = kinds if topology.is_partial else {}
-        self._orphans = frozenset(name for name in known if name in uncalled - self._workers)
-        self._stores = frozenset(filter(self.is_store, known))
-        self._fronts = frozenset(name for name in known if kinds[name] == "edge" and name not in graph.callers)
+        for caller, callees in self.graph.callees.items():
+            self._draft.calls |= dict.fromkeys((caller, callee) for callee in callees)
+
+    def _of_kind(self, names: Iterable[ServiceName], *kinds: str) -> frozenset[ServiceName]:
+        return frozenset(name for name in names if self.kind_of(name) in kinds)
+
+    # What a component is
 
     def kind_of(self, name: ServiceName) -> str:
         """Return the kind of a service, which may follow from its name. It is `dns` for a name server."""
-        known = self._draft.services.get(name)
-        if known is None or "dns" in program(known.program).offers:
-            return "dns" if known else "machine"
-        return "worker" if known.kind in ("unknown", "api") and _WORKER.search(name) else known.kind
+        service = self._draft.services.get(name)
+        if service is None:
+            return "machine"
+        if "dns" in program(service.program).offers:
+            return "dns"
+        if service.kind in ("unknown", "api") and _WORKER_NAME.search(name):
+            return "worker"
+        return service.kind
 
     def is_store(self, name: ServiceName) -> bool:
         """Return whether a service keeps data."""
         return self.kind_of(name) in _STORES
+
+    def are_twins(self, one: ServiceName, other: ServiceName) -> bool:
+        """Return whether two discovered stores run the same program, as a primary and its replica do."""
+        if not (self.is_discovered and self.is_store(one) and self.is_store(other)):
+            return False
+        its_program = self._draft.services[one].program
+        return bool(its_program) and its_program == self._draft.services[other].program
+
+    @property
+    def has_forward_proxy(self) -> bool:
+        """Whether requests to other hosts may pass through a proxy."""
+        return any("forward_proxy" in program(each.program).offers for each in self._draft.services.values())
+
+    # What a component needs
 
     def callees(self, name: ServiceName) -> frozenset[ServiceName]:
         """Return the services that a service is known to call."""
@@ -69,19 +114,43 @@ class Components:
         In a discovered graph, somebody must call the services that have no known caller, and applications may use any
         store.
         """
-        kind, called = self.kind_of(name), self.callees(name)
-        if kind == "edge":
-            return (self._fronts if called else self._fronts | self._orphans) - {name} - called
-        if kind not in ("api", "worker", "unknown"):
+        if not self.is_discovered:
             return frozenset()
-        is_site = "." in name and not called
-        return (self._orphans | self._stores | (self._fronts if is_site else set())) - {name} - called
+        return self._plausible_callees(name) - self.callees(name) - {name}
+
+    def _plausible_callees(self, name: ServiceName) -> frozenset[ServiceName]:
+        kind = self.kind_of(name)
+        has_known_calls = bool(self.callees(name))
+        if kind == "edge":
+            return self._entry_points if has_known_calls else self._entry_points | self._missing_a_caller
+        if kind not in _APPLICATIONS:
+            return frozenset()
+        # A probed site such as shop.example.com is served by one of the entry points.
+        if "." in name and not has_known_calls:
+            return self._missing_a_caller | self._stores | self._entry_points
+        return self._missing_a_caller | self._stores
+
+    def cache_of(self, name: ServiceName) -> ServiceName | None:
+        """Return the only cache that a service calls, or None."""
+        return _only(self._of_kind(self.callees(name), "cache"))
+
+    def consumers(self, queue: ServiceName) -> frozenset[ServiceName]:
+        """Return the workers that may take their work from a component."""
+        workers = (self._workers - {queue}) or (self._possible_workers - {queue})
+        neighbours = self.graph.callers.get(queue, frozenset()) | self.callees(queue)
+        if workers & neighbours:
+            return workers & neighbours
+        calls_may_be_missing = self.is_partial or not neighbours
+        return workers if calls_may_be_missing else frozenset()
 
     def machines_of(self, name: ServiceName) -> frozenset[ServiceName]:
         """Return the machines that a service runs on. If the system has only one, everything runs on it."""
-        known = self._draft.services[name].runs_on if name in self._draft.services else ()
-        only = self.machines if len(self.machines) == 1 else frozenset()
-        return (frozenset(map(ServiceName, known)) or only) - {name}
+        service = self._draft.services.get(name)
+        if service is not None and service.runs_on:
+            return frozenset(map(ServiceName, service.runs_on)) - {name}
+        return self.machines - {name} if len(self.machines) == 1 else frozenset()
+
+    # Which component a path, a label or a series refers to
 
     def is_in(self, name: ServiceName, path: str) -> bool:
         """Return whether a path names a service, as /var/lib/mysql does."""
@@ -90,92 +159,128 @@ class Components:
 
     def machine_at(self, labels: Iterable[tuple[str, str]]) -> ServiceName | None:
         """Return the machine that an alert's labels name."""
-        values = {value for name, value in labels if name in ("instance", "node", "host", "nodename")}
-        known = self._draft.machines.items()
-        return next((ServiceName(name) for name, each in known if values & {name, *each.aliases}), None)
-
-    def consumers(self, queue: ServiceName) -> frozenset[ServiceName]:
-        """Return the workers that may take their work from a component."""
-        near = self.graph.callers.get(queue, frozenset()) | self.callees(queue)
-        workers = frozenset(self._workers - {queue} or self._unasked - {queue})
-        return (workers & near) or (workers if self.is_partial or not near else frozenset())
-
-    def blamed_in(self, source: ServiceName, reason: ParsedError, message: str) -> ServiceName | None:
-        """Return the dependency whose fault an error is, or None if the error does not identify one."""
-        about = "cache" if _OF_REDIS_REPLICA in reason.line else observation_kind(reason.kind).about
-        if source not in self._draft.services:
-            return None
-        if about == "dns":
-            servers = [name for name in self._draft.services if self.kind_of(name) == "dns"]
-            return _only([name for name in servers if name in self.callees(source)] or servers)
-        text = f"{reason.line}\n{message.partition(chr(10))[0]}"[:800]
-        named = [
-            name for name, _ in dependencies_in(self._draft, source, text, add=False) if self.kind_of(name) != "dns"
-        ]
-        is_last = not self.callees(source) or (reason.kind == "connections_full" and not named)
-        if self.kind_of(source) in ("database", "cache", "queue") and is_last:
-            return source
-        is_own_limit = reason.kind == "rate_limited" and self.kind_of(source) == "edge" and "429" not in reason.line
-        if is_own_limit or (reason.kind == "forbidden" and _OF_FILE.search(reason.line)):
-            return source
-        if about == "peer":
-            return next(iter(named), None) or self._alike(source, reason.line)
-        if about == "self":  # a client passes on that its store is out of space
-            return next((name for name in named if self.is_store(name) and reason.kind == "out_of_space"), source)
-        stores = [name for name in named if self.is_store(name)]
-        near = self.callees(source) | self.may_call(source)
-        store = next(iter(stores), None) or _only([name for name in near if self.kind_of(name) == about])
-        # A connection pooler passes on the errors of the server behind it.
-        is_pooler = store is not None and program(self._draft.services[store].program).forwards
-        return min(self.callees(store), default=store) if store and is_pooler else store
+        values = {value for label, value in labels if label in _MACHINE_LABELS}
+        for name, machine in self._draft.machines.items():
+            if values & {name, *machine.aliases}:
+                return ServiceName(name)
+        return None
 
     def called_in(self, source: ServiceName, name: str, labels: Mapping[str, str]) -> ServiceName | None:
         """Return the dependency that a series about outgoing calls measures, or None."""
         if source not in self._draft.services:
             return None
-        values = [labels[each] for each in (*peer_labels()[0], "server", "target", "dependency") if each in labels]
-        named = [self._draft.service_at(value) for value in values]
-        text = " ".join((name.partition("_")[2], *values))
-        named += [self._draft.server_for(key, source) for key in programs_in(text)]
-        named += [self._draft.offering(protocol, source) for protocol, _ in protocols_in(text)]
+        for candidate in self._mentioned_in_series(source, name, labels):
+            if candidate in self.callees(source):
+                return candidate
+        return None
+
+    def _mentioned_in_series(
+        self, source: ServiceName, metric: str, labels: Mapping[str, str]
+    ) -> Iterator[ServiceName | None]:
+        """Yield what a series mentions, most exact first: an address, a program, a protocol, a name, or "cache"."""
+        host_labels, _ = peer_labels()
+        addresses = [labels[label] for label in (*host_labels, *_OTHER_PEER_LABELS) if label in labels]
+        for address in addresses:
+            yield self._draft.service_at(address)
+
+        # The first word of a metric names the program that exports it.
+        text = " ".join((metric.partition("_")[2], *addresses))
+        for key in programs_in(text):
+            yield self._draft.server_for(key, source)
+        for protocol, _sign in protocols_in(text):
+            yield self._draft.offering(protocol, source)
+
         # A route such as /rooms/42 names a part of the service's own API, not a dependency.
-        words = set(re.split(r"[^\w-]+|_", " ".join((name, *(v for v in labels.values() if "/" not in v))).lower()))
-        named += [_only([each for each in self.callees(source) if each.lower() in words])]
-        named += [self.cache_of(source)] if "cache" in name.split("_") else []
-        return next((each for each in named if each in self.callees(source)), None)
+        values = [value for value in labels.values() if "/" not in value]
+        words = set(_WORD_SEPARATOR.split(" ".join((metric, *values)).lower()))
+        yield _only([callee for callee in self.callees(source) if callee.lower() in words])
+        if "cache" in metric.split("_"):
+            yield self.cache_of(source)
 
-    def cache_of(self, name: ServiceName) -> ServiceName | None:
-        """Return the only cache that a service calls, or None."""
-        return _only([each for each in self.callees(name) if self.kind_of(each) == "cache"])
+    # Which component an error refers to
 
-    def are_twins(self, one: ServiceName, other: ServiceName) -> bool:
-        """Return whether two discovered stores run the same program, as a primary and its replica do."""
-        if not (self.is_discovered and self.is_store(one) and self.is_store(other)):
-            return False
-        return self._draft.services[one].program == self._draft.services[other].program != ""
+    def blamed_in(self, source: ServiceName, reason: ParsedError, message: str) -> ServiceName | None:
+        """Return the component whose fault an error is, or None if the error does not identify one."""
+        if source not in self._draft.services:
+            return None
+        at_fault = "cache" if _REDIS_REPLICA_ERROR in reason.line else observation_kind(reason.kind).about
+        if at_fault == "dns":
+            return self._name_server_of(source)
 
-    @property
-    def has_forward_proxy(self) -> bool:
-        """Whether requests to other hosts may pass through a proxy."""
-        return any("forward_proxy" in program(each.program).offers for each in self._draft.services.values())
+        mentioned = self._mentioned_in_error(source, reason, message)
+        if self._is_fault_of_source(source, reason, mentioned):
+            return source
+        if at_fault == "peer":
+            return mentioned[0] if mentioned else self._callee_resembling(source, reason.line)
+
+        stores = [name for name in mentioned if self.is_store(name)]
+        if at_fault == "self":
+            # A client passes on that its store is out of space.
+            return stores[0] if stores and reason.kind == "out_of_space" else source
+        if stores:
+            return self._behind_pooler(stores[0])
+        return self._only_store_of(source, at_fault)
+
+    def _only_store_of(self, source: ServiceName, kind: str) -> ServiceName | None:
+        store = _only(self._of_kind(self.callees(source) | self.may_call(source), kind))
+        return self._behind_pooler(store) if store else None
+
+    def _name_server_of(self, source: ServiceName) -> ServiceName | None:
+        servers = self._of_kind(self._draft.services, "dns")
+        return _only((servers & self.callees(source)) or servers)
+
+    def _mentioned_in_error(self, source: ServiceName, reason: ParsedError, message: str) -> list[ServiceName]:
+        """Return the dependencies that an error mentions, most exact first."""
+        first_line = message.partition("\n")[0]
+        text = f"{reason.line}\n{first_line}"[:MAX_CHARACTERS_SEARCHED]
+        mentions = dependencies_in(self._draft, source, text, add=False)
+        return [name for name, _ in mentions if self.kind_of(name) != "dns"]
+
+    def _is_fault_of_source(self, source: ServiceName, reason: ParsedError, mentioned: Sequence[ServiceName]) -> bool:
+        """Return whether an error is about the service that logs it, although such errors usually concern another."""
+        kind = self.kind_of(source)
+        if kind in _DATA_SERVERS and not self.callees(source):
+            return True
+        if reason.kind == "connections_full":
+            return kind in _DATA_SERVERS and not mentioned
+        if reason.kind == "rate_limited":
+            # A proxy enforces a limit itself, unless it reports the status that it got from a backend.
+            return kind == "edge" and "429" not in reason.line
+        if reason.kind == "forbidden":
+            return _FILE_ACCESS.search(reason.line) is not None
+        return False
+
+    def _callee_resembling(self, source: ServiceName, line: str) -> ServiceName | None:
+        """Return the dependency that a line names by a part of its name, or by its port on an unknown IP address."""
+        callees = [self._draft.services[name] for name in self.callees(source) if name in self._draft.services]
+        name_parts = _FIRST_PART_OF_HOST.findall(line.lower())
+        by_name = [each.name for each in callees if any(part in each.name.lower() for part in name_parts)]
+        ports = tuple(_PORT_OF_IP_ADDRESS.findall(line))
+        by_port = [each.name for each in callees if any(alias.endswith(ports) for alias in each.aliases)]
+        return _only(by_name or by_port)
+
+    def _behind_pooler(self, store: ServiceName) -> ServiceName:
+        """Return the server whose errors a connection pooler passes on, or the store itself if it is no pooler."""
+        is_pooler = program(self._draft.services[store].program).forwards
+        return min(self.callees(store), default=store) if is_pooler else store
 
     def external_host(self, text: str) -> str:
         """Return a host that a text names and that is no known component, or an empty string."""
-        found = _EXTERNAL.search(text.lower()) or (self.is_discovered and _ANY_HOST.search(text.lower()))
-        if not found or self._draft.service_at(found[1]) or self._draft.machine_of(Address.of(found[1])):
+        match = _PUBLIC_HOST.search(text.lower())
+        if match is None and self.is_discovered:
+            match = _CALLED_HOST.search(text.lower())
+        if match is None or self._is_known_host(match[1]):
             return ""
+        return match[1]
+
+    def _is_known_host(self, host: str) -> bool:
+        if self._draft.service_at(host) or self._draft.machine_of(Address.of(host)):
+            return True
         # An error may quote the request that it was serving, whose host is known only from the URL of a probe.
-        urls = (alias for each in self._draft.services.values() for alias in each.aliases)
-        return "" if any(f"//{found[1]}/" in f"{url}/" for url in urls) else found[1]
-
-    def _alike(self, source: ServiceName, line: str) -> ServiceName | None:
-        """Return the dependency that a line names by a part of its name, or by its port on an unknown IP address."""
-        labels = re.findall(r"(?<![\w./-])([a-z][\w-]{3,})\.[a-z][\w.-]*:\d", line.lower())
-        ports = tuple(re.findall(r"\d\.\d+(:\d{2,5})\b", line))
-        known = [self._draft.services[name] for name in self.callees(source) if name in self._draft.services]
-        by_port = [each.name for each in known if any(alias.endswith(ports) for alias in each.aliases)]
-        return _only([each.name for each in known if any(label in each.name.lower() for label in labels)] or by_port)
+        urls = (alias for service in self._draft.services.values() for alias in service.aliases)
+        return any(f"//{host}/" in f"{url}/" for url in urls)
 
 
-def _only(names: list[ServiceName]) -> ServiceName | None:
-    return names[0] if len(names) == 1 else None
+def _only(names: Collection[ServiceName]) -> ServiceName | None:
+    """Return the name if there is exactly one, because a choice among several would be a guess."""
+    return next(iter(names)) if len(names) == 1 else None

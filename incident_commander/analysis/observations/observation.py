@@ -1,13 +1,18 @@
 """Defines an observation: one fact about one component that a person can check."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import MetricSeries, Signal
 from ..meaning.observation_kinds import observation_kind
 
-_VAGUE = 0.55
-"""The weight of words that merely suggest a form, relative to those that state it."""
+VAGUE_FACTOR = 0.55
+"""Scales the strength if the words merely suggest the kind, so that a stated reason usually outranks a hint."""
+DOUBTFUL_FACTOR = 0.25
+"""Scales the size of an observation that is routine or whose component is unknown, so that it rarely decides."""
+MIN_SIGNIFICANT_STRENGTH = 0.2
+"""The strength that an observation needs to support another one. Weaker ones occur in healthy systems too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -15,12 +20,13 @@ class Observation:
     """One observation about a component.
 
     Attributes:
-        form: The name of its form.
-        about: The component that it is about. `source` is the one whose telemetry shows it.
+        kind: The name of its kind in `observation_kinds.toml`.
+        about: The component that it is about.
+        source: The component whose telemetry shows it. For a failed call, this is the caller.
         what: The measurement or the quotation, as a clause that does not begin with a capital.
         since: When it began, in seconds since the epoch.
         size: How large and how timely it is, in [0, 1].
-        is_vague: Whether the form is only suggested.
+        is_vague: Whether the kind is only suggested.
         is_placed: Whether the telemetry says which component it is about. If not, it may be about a dependency.
         series: The series that shows it, if any.
     """
@@ -44,9 +50,43 @@ class Observation:
     @property
     def strength(self) -> float:
         """How much of an incident it could explain, from 0 to about 1."""
-        return observation_kind(self.kind).weight * self.size * (_VAGUE if self.is_vague else 1.0)
+        strength = observation_kind(self.kind).weight * self.size
+        return strength * VAGUE_FACTOR if self.is_vague else strength
 
     @property
     def is_effect(self) -> bool:
         """Whether a slow or failing dependency could have brought it about."""
         return self.is_vague or observation_kind(self.kind).is_effect
+
+
+class ObservationIndex:
+    """The observations of an incident, with the lookups that are needed to compare one with the others."""
+
+    def __init__(self, observations: Iterable[Observation]) -> None:
+        self.all = tuple(observations)
+        self.subjects = frozenset(each.about for each in self.all)
+        """The components that at least one observation is about."""
+
+    def about(self, component: ServiceName) -> list[Observation]:
+        """Return the observations about a component, whichever component's telemetry shows them."""
+        return [each for each in self.all if each.about == component]
+
+    def of_kind(self, kind: str) -> list[Observation]:
+        """Return the observations of one kind."""
+        return [each for each in self.all if each.kind == kind]
+
+    def kinds_about(self, component: ServiceName) -> set[str]:
+        """Return the kinds of the observations about a component."""
+        return {each.kind for each in self.about(component)}
+
+    def kinds_from(self, component: ServiceName) -> set[str]:
+        """Return the kinds that a component's telemetry shows, whether about itself or about its dependencies."""
+        return {each.kind for each in self.all if each.source == component}
+
+    def kinds_self_reported(self, component: ServiceName) -> set[str]:
+        """Return the kinds that a component's telemetry shows about the component itself."""
+        return {each.kind for each in self.about(component) if each.source == component}
+
+    def kinds_reported_by_others(self, component: ServiceName) -> set[str]:
+        """Return the kinds that the telemetry of other components, usually its callers, shows about a component."""
+        return {each.kind for each in self.about(component) if each.source != component}

@@ -8,19 +8,29 @@ import numpy as np
 
 from ...domain.telemetry import MetricSeries
 
-_LEAD_SECONDS = 240.0
+BASELINE_MARGIN_SECONDS = 240.0
 """How long before the onset the baseline ends, because a cause comes before its symptoms."""
-_SLACK_SECONDS = 60.0
-_FADES_SECONDS = 120.0
-_NEW_ALERT = 0.8
-"""The weight of an observation that can explain only the later alerts."""
-_DAY_SECONDS, _AS_HIGH = 86400.0, 0.7
-"""An earlier day's load counts as equally high if it reached the share `_AS_HIGH` of today's increase."""
+TOLERANCE_SECONDS = 60.0
+"""Times that are this close count as simultaneous, because scrapes and alert rules run only now and then."""
+DECAY_SECONDS = 120.0
+"""Beyond the tolerance, timeliness falls by a factor of e in this time. A longer time admits more coincidences."""
+MAX_BRIEF_EVENT_SECONDS = 120.0
+"""Anything that lasts longer is a condition, whose symptoms should end with it. Those of an event can outlast it."""
+LATER_ALERT_FACTOR = 0.8
+"""Scales the timeliness of an observation that can explain only the later alerts."""
+
+DAY_SECONDS = 86400.0
+TODAYS_LEVEL_QUANTILE = 0.75
+"""The quantile that stands for the level since the onset. It is above the median, because a rise takes time."""
+EARLIER_PEAK_QUANTILE = 0.9
+"""The quantile that stands for an earlier day's peak, so that a single spike does not count."""
+MIN_SHARE_OF_TODAYS_RISE = 0.7
+"""An earlier day counts as equally high if it reached this share of today's rise, because no two days are alike."""
 
 
 @dataclass(frozen=True, slots=True)
 class Period:
-    """The course of an incident. All times are in seconds since the epoch.
+    """The key times of an incident, in seconds since the epoch.
 
     Attributes:
         onset: When the problem began.
@@ -34,29 +44,49 @@ class Period:
     now: float
 
     def baseline_end(self, begins: float) -> float:
-        """Return when the baseline ends, for telemetry that begins at a given time."""
-        return min(self.onset, max(self.onset - _LEAD_SECONDS, (begins + self.onset) / 2))
+        """Return when the baseline ends, for telemetry that begins at a given time.
+
+        If the telemetry is short, the baseline still gets half of the time before the onset.
+        """
+        halfway = (begins + self.onset) / 2
+        return min(self.onset, max(self.onset - BASELINE_MARGIN_SECONDS, halfway))
 
     def timeliness(self, since: float, until: float) -> float:
         """Return how well the timing of an observation fits a cause, in [0, 1].
 
         A cause begins before an alert, and is not over long before the onset. This rules out the recovery.
         """
+        precedes_first_alert = _decay(since - self.first_alert)
+        precedes_last_alert = LATER_ALERT_FACTOR * _decay(since - self.last_alert)
+        lasts_until_onset = _decay(self.onset - until)
+        timeliness = max(precedes_first_alert, precedes_last_alert) * lasts_until_onset
 
-        def fades(seconds: float) -> float:
-            return math.exp(-max(0.0, seconds - _SLACK_SECONDS) / _FADES_SECONDS)
-
-        in_time = max(fades(since - self.first_alert), _NEW_ALERT * fades(since - self.last_alert))
-        is_over = until - since > _FADES_SECONDS and until < self.last_alert - _SLACK_SECONDS
-        return in_time * fades(self.onset - until) * (fades(self.last_alert - until) if is_over else 1.0)
+        is_condition = until - since > MAX_BRIEF_EVENT_SECONDS
+        if is_condition and until < self.last_alert - TOLERANCE_SECONDS:
+            return timeliness * _decay(self.last_alert - until)
+        return timeliness
 
     def recurs(self, series: MetricSeries, quiet_days: Iterable[MetricSeries]) -> str:
         """Return when a series that has risen was about as high at this time of day, or an empty string."""
-        before, after = series.values[series.timestamps < self.onset], series.values[series.timestamps >= self.onset]
-        same = [each for each in quiet_days if (each.service, each.metric) == (series.service, series.metric)]
-        for past in same if before.size and after.size else ():
-            usual, level = np.median(before), np.quantile(after, 0.75)
-            days = round((self.onset - past.timestamps[-1]) / _DAY_SECONDS) if past.values.size else 0
-            if days and level > usual and np.quantile(past.values, 0.9) >= usual + _AS_HIGH * (level - usual):
-                return "yesterday" if days == 1 else "last week"
+        for earlier in quiet_days:
+            if (earlier.service, earlier.metric) != (series.service, series.metric) or not earlier.values.size:
+                continue
+            days_ago = round((self.onset - earlier.timestamps[-1]) / DAY_SECONDS)
+            if days_ago and self._was_as_high(earlier, series):
+                return "yesterday" if days_ago == 1 else "last week"
         return ""
+
+    def _was_as_high(self, earlier: MetricSeries, today: MetricSeries) -> bool:
+        before = today.values[today.timestamps < self.onset]
+        after = today.values[today.timestamps >= self.onset]
+        if not before.size or not after.size:
+            return False
+        usual = np.median(before)
+        rise = np.quantile(after, TODAYS_LEVEL_QUANTILE) - usual
+        earlier_peak = np.quantile(earlier.values, EARLIER_PEAK_QUANTILE)
+        return bool(rise > 0 and earlier_peak >= usual + MIN_SHARE_OF_TODAYS_RISE * rise)
+
+
+def _decay(seconds_off: float) -> float:
+    """Return 1 for a time that is within the tolerance, and less the further it is beyond that."""
+    return math.exp(-max(0.0, seconds_off - TOLERANCE_SECONDS) / DECAY_SECONDS)

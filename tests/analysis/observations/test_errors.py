@@ -7,7 +7,7 @@ from incident_commander.analysis.observations import has_requirements
 
 
 @pytest.mark.parametrize(
-    ("line", "form"),
+    ("line", "kind"),
     [
         ("dial tcp 10.0.0.5:5432: connect: connection refused", "refused"),
         ("upstream timed out (110: Connection timed out) while reading response header", "timed_out"),
@@ -20,8 +20,8 @@ from incident_commander.analysis.observations import has_requirements
         ("processlist threads state waiting for table metadata lock", "locked"),
     ],
 )
-def test_an_error_gives_its_reason(line, form):
-    assert parse_error(line).kind == form
+def test_an_error_gives_its_reason(line, kind):
+    assert parse_error(line).kind == kind
 
 
 def test_the_code_in_a_stack_trace_is_not_read_as_a_reason():

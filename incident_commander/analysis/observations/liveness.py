@@ -1,0 +1,61 @@
+"""Finds the components that were still running when the first alert fired."""
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import MetricSeries, Observations
+from ..meaning.observation_kinds import STOPPED
+from .observation import ObservationIndex
+from .period import Period
+
+SHUTDOWN_SECONDS = 20
+"""Signs of life count only from this long after a stop, because a process still logs while it shuts down."""
+MAX_SECONDS_AFTER_ALERT = 60
+"""Log lines count only until this long after the first alert, because somebody may then have restarted the process."""
+MIN_LOG_LINES = 2
+"""The number of lines that show that a process runs. A single one may come from its supervisor."""
+MIN_SUCCESSFUL_PROBES = 3
+"""The number of latest probes that must have succeeded, so that a process that keeps crashing does not count."""
+
+_ANSWERS_FROM_SERVER = frozenset(("monitoring_denied", "connections_full"))
+"""The kinds of refusal that only a running server can send."""
+_FAILED_PROBES = frozenset(("timed_out", "failing"))
+
+
+def running_components(observations: ObservationIndex, telemetry: Observations, period: Period) -> set[ServiceName]:
+    """Return the observed components that still log or answer their monitoring around the time of the first alert."""
+    return {name for name in observations.subjects if _is_running(name, observations, telemetry, period)}
+
+
+def _is_running(name: ServiceName, observations: ObservationIndex, telemetry: Observations, period: Period) -> bool:
+    if observations.kinds_about(name) & _ANSWERS_FROM_SERVER:
+        return True
+
+    about_it = observations.about(name)
+    stop_times = [each.since for each in about_it if each.kind in STOPPED]
+    start = max([*stop_times, period.onset]) + SHUTDOWN_SECONDS
+    end = period.first_alert + MAX_SECONDS_AFTER_ALERT
+    fell_silent = any(each.kind == "idle" and each.signal == "logs" for each in about_it)
+    if not fell_silent and _count_log_lines(name, telemetry, start, end) >= MIN_LOG_LINES:
+        return True
+
+    if observations.kinds_self_reported(name) & _FAILED_PROBES:
+        return False
+    probes = _series_named("probe_success_ratio", name, telemetry)
+    if stop_times:
+        return any(_still_succeeds(probe, start) for probe in probes)
+    # It is monitored, and the monitoring did not notice a stop.
+    return bool(probes or _series_named("instances", name, telemetry))
+
+
+def _count_log_lines(service: ServiceName, telemetry: Observations, start: float, end: float) -> int:
+    times = (record.at.timestamp() for record in telemetry.logs if record.service == service)
+    return sum(1 for at in times if start <= at <= end)
+
+
+def _series_named(metric: str, service: ServiceName, telemetry: Observations) -> list[MetricSeries]:
+    all_series = (*telemetry.metrics, *telemetry.discovered)
+    return [series for series in all_series if series.metric == metric and series.service == service]
+
+
+def _still_succeeds(probe: MetricSeries, start: float) -> bool:
+    has_run_since = probe.timestamps.max(initial=0) >= start
+    return bool(has_run_since and probe.values[-MIN_SUCCESSFUL_PROBES:].all())

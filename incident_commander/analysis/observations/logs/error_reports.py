@@ -1,0 +1,144 @@
+"""Turns the new errors that give the same reason into one observation, with a quotation and a size."""
+
+import math
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from ....domain.base import ServiceName
+from ....domain.telemetry import from_epoch
+from ....domain.texts.wording import counted
+from ...meaning.observation_kinds import CONNECTING, NOT_REACHED, observation_kind
+from ...words import quoted
+from ..components import Components
+from ..observation import Observation
+from ..period import Period
+from .new_errors import ANNOUNCEMENT_VALID_SECONDS, NewError
+from .timeline import LogTimeline
+
+FULL_SIZE_LINES = 6
+"""The number of lines at which an error counts in full. Fewer may come from one unlucky request and its retries."""
+SEVERE_LINE_SIZE = 0.9
+"""The size of a single line about something that is never routine, such as a full disk."""
+DEFAULT_LINE_SIZE = 0.5
+"""The size of a single line with a specific reason. It is a lead, but needs repetition to count in full."""
+WEAK_LINE_SIZE = 0.3
+"""The size of a single line that healthy systems log too, such as a timeout."""
+MIN_SEVERE_WEIGHT = 1.0
+"""A kind with this weight explains an incident by itself."""
+MIN_SPECIFIC_WEIGHT = 0.6
+"""A kind with less weight describes a symptom rather than a reason."""
+CONNECTION_ERROR_FADE_SECONDS = 20.0
+"""Failed connections lose size if they ended this long before the first alert, because every start causes a few."""
+RECOVERY_FADE_SECONDS = 60.0
+"""A frequent error loses size if the service went on logging for this long without it, because it has recovered."""
+
+MAX_GROUPS_SEARCHED = 5
+"""Hosts are looked for in only this many groups of messages, to limit the time that it takes."""
+MAX_MESSAGES_SEARCHED = 6
+"""The same for the latest messages of each group."""
+MAX_CHARACTERS_SEARCHED = 600
+"""The same for the start of each message."""
+
+_MAY_BE_EXTERNAL = NOT_REACHED | {"failing", "error", "rate_limited"}
+"""The kinds of error that a call to a third party can produce."""
+
+
+def summarise_errors(
+    new_errors: Iterable[NewError], timeline: LogTimeline, components: Components
+) -> Iterator[Observation]:
+    """Yield one observation for each service, kind of reason and blamed component."""
+    by_reason: defaultdict[tuple[ServiceName, str, ServiceName | None], list[NewError]] = defaultdict(list)
+    for error in new_errors:
+        by_reason[error.group.service, error.reason.kind, error.blamed].append(error)
+    for similar in by_reason.values():
+        yield _observation(similar, timeline, components)
+
+
+def _observation(similar: Sequence[NewError], timeline: LogTimeline, components: Components) -> Observation:
+    clearest = max(similar, key=_clarity)
+    times = sorted(message.at for error in similar for message in error.group.messages)
+    observation = Observation(
+        kind=clearest.reason.kind,
+        about=clearest.blamed or clearest.group.service,
+        source=clearest.group.service,
+        signal=clearest.group.signal,
+        what=_quote(clearest, times),
+        since=times[0],
+        size=_size(clearest, times, timeline),
+        is_vague=clearest.reason.is_vague,
+        is_placed=bool(clearest.blamed),
+    )
+    host = _external_host(clearest, similar, components)
+    return _about_external_host(observation, host, components) if host else observation
+
+
+def _clarity(error: NewError) -> tuple[bool, int, str]:
+    return not error.reason.is_vague, len(error.group.messages), error.reason.excerpt
+
+
+def _quote(error: NewError, times: Sequence[float]) -> str:
+    verb = "logged" if error.group.signal == "logs" else "reported"
+    quotation = f"{error.group.service} {verb} {quoted(error.reason.excerpt)}"
+    time = f"{from_epoch(times[0]):%H:%M} UTC"
+    if len(times) == 1 or error.reason.kind == "changed":
+        return f"{quotation} at {time}"
+    return f"{quotation} {counted(len(times), 'time')} since {time}"
+
+
+def _size(error: NewError, times: Sequence[float], timeline: LogTimeline) -> float:
+    """Return a size that grows with the number of lines, and shrinks if they came at the wrong time."""
+    single = _size_of_single_line(error)
+    size = min(1.0, single + (1.0 - single) * (len(times) - 1) / (FULL_SIZE_LINES - 1))
+    size *= _timeliness(error, times, timeline.period)
+    if error.reason.kind in NOT_REACHED:
+        size *= _fade(timeline.period.first_alert - times[-1], CONNECTION_ERROR_FADE_SECONDS)
+    if len(times) >= FULL_SIZE_LINES and not observation_kind(error.reason.kind).is_event:
+        last_line_at = timeline.line_times.get(error.group.service, times)[-1]
+        size *= _fade(min(last_line_at, timeline.period.first_alert) - times[-1], RECOVERY_FADE_SECONDS)
+    return size
+
+
+def _size_of_single_line(error: NewError) -> float:
+    kind = observation_kind(error.reason.kind)
+    if kind.is_event:  # such as a crash, which is logged only once
+        return 1.0
+    if error.group.is_routine or kind.weight < MIN_SPECIFIC_WEIGHT:
+        return WEAK_LINE_SIZE
+    if kind.weight >= MIN_SEVERE_WEIGHT:
+        return SEVERE_LINE_SIZE
+    return DEFAULT_LINE_SIZE
+
+
+def _timeliness(error: NewError, times: Sequence[float], period: Period) -> float:
+    kind = observation_kind(error.reason.kind)
+    if kind.is_event and kind.faults:
+        return period.timeliness(times[0], times[-1] + ANNOUNCEMENT_VALID_SECONDS)
+    return period.timeliness(times[0], times[-1])
+
+
+def _fade(quiet_seconds: float, fade_seconds: float) -> float:
+    """Return 1 for a pause of up to `fade_seconds`, and a factor of e less for each further such time."""
+    return math.exp(-max(0.0, quiet_seconds - fade_seconds) / fade_seconds)
+
+
+def _external_host(clearest: NewError, similar: Sequence[NewError], components: Components) -> str:
+    """Return the one host outside the system that the errors are about, or an empty string."""
+    if clearest.blamed or clearest.reason.kind not in _MAY_BE_EXTERNAL or components.has_forward_proxy:
+        return ""
+    texts = [clearest.reason.line]
+    for error in similar[:MAX_GROUPS_SEARCHED]:
+        texts += [message.text[:MAX_CHARACTERS_SEARCHED] for message in error.group.messages[-MAX_MESSAGES_SEARCHED:]]
+    hosts = {components.external_host(text) for text in texts} - {""}
+    # Several hosts do not fail at once, so errors about several are about the way to them.
+    return hosts.pop() if len(hosts) == 1 else ""
+
+
+def _about_external_host(observation: Observation, host: str, components: Components) -> Observation:
+    """Restate an error as one of a third party, or of a server that discovery has missed."""
+    observation = replace(observation, is_vague=False, is_placed=True)
+    if components.is_discovered and observation.kind in CONNECTING:
+        return replace(observation, kind="unknown_host", about=ServiceName(host))
+    if observation.kind == "rate_limited":
+        return observation
+    return replace(observation, kind="provider")

@@ -1,0 +1,132 @@
+"""Finds the groups of messages that are new or much more frequent, and the reason that each of them gives."""
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from ....domain.base import ServiceName
+from ....domain.telemetry import Observations
+from ...meaning.errors import ParsedError, excerpt_of, parse_error
+from ...meaning.observation_kinds import ACCESS_DENIED, OF_CLOUD_ROLE, observation_kind
+from ..components import Components
+from ..period import Period
+from .groups import MIN_FREQUENCY_FACTOR, Message, MessageGroup, group_messages
+from .timeline import LogTimeline
+
+ANNOUNCEMENT_VALID_SECONDS = 600.0
+"""How long a platform's announcement, such as that of a failover, stays true although it is not repeated."""
+MIN_NEW_MESSAGE_LINES = 15
+"""A new routine message without a known reason counts only if it keeps coming, because rare ones are always new."""
+MIN_COMPARED_SECONDS = 60.0
+"""A burst is compared with at least this much of the baseline's rate, so that a few lines at once are no surge."""
+MAX_EARLIER_RESTART_LINES = 2
+"""A restart is new if the baseline has no more such lines than the first start would log."""
+MAX_SECONDS_BEFORE_ONSET = 120
+"""Older lines of a known error are taken to be its usual background, so they do not date the observation."""
+
+_FROM_MONITORING = re.compile(
+    r"""(?:user|role|as)\W{1,3}[\w-]*(?:exporter|prometheus|monitor(?:ing)?|metrics|telegraf|datadog|zabbix)["'@ \\]"""
+    r"|stub_status|server-status|/metrics\b"
+)
+_TO_MONITORING = re.compile(
+    r"\b(?:otel|otlp|opentelemetry|jaeger|zipkin|statsd|sentry\.io|pushgateway)\b", re.IGNORECASE
+)
+
+
+@dataclass(frozen=True, slots=True)
+class NewError:
+    """A message that is new, or much more frequent than in the baseline.
+
+    Attributes:
+        group: The messages that belong to the incident.
+        blamed: The component whose fault it is, if the message identifies one.
+    """
+
+    group: MessageGroup
+    reason: ParsedError
+    blamed: ServiceName | None
+
+
+def find_new_errors(telemetry: Observations, timeline: LogTimeline, components: Components) -> Iterator[NewError]:
+    """Yield the new errors of all services. Restarts and other notable routine messages count as errors here."""
+    for group in group_messages(telemetry):
+        if error := _new_error(group, timeline, components):
+            yield error
+
+
+def _new_error(group: MessageGroup, timeline: LogTimeline, components: Components) -> NewError | None:
+    recent = _recent_messages(group, timeline)
+    if not recent:
+        return None
+    earlier_count = len(group.messages) - len(recent)
+    example = recent[len(recent) // 2].text
+
+    reason = _reason(group, example, is_novel=components.is_discovered and _is_novel(group, recent, timeline))
+    if reason is None or _is_response_to_alert(group, reason, recent, timeline.period):
+        return None
+    is_new_restart = reason.kind == "changed" and earlier_count <= MAX_EARLIER_RESTART_LINES
+    if earlier_count and not is_new_restart and not _is_more_frequent(recent, earlier_count, timeline):
+        return None
+
+    if earlier_count:
+        recent = _without_background(recent, timeline.period)
+    blamed = components.blamed_in(group.service, reason, example)
+    return NewError(replace(group, messages=recent), reason, blamed)
+
+
+def _recent_messages(group: MessageGroup, timeline: LogTimeline) -> list[Message]:
+    """Return the messages after the baseline, or all of them if they announce a fault shortly before it ends."""
+    recent = [message for message in group.messages if message.at >= timeline.baseline_end]
+    first = group.messages[0]
+    if recent or first.at < timeline.period.onset - ANNOUNCEMENT_VALID_SECONDS:
+        return recent
+    reason = _reason(group, first.text)
+    return group.messages if reason and reason.kind == "node_lost" else []
+
+
+def _is_novel(group: MessageGroup, recent: Sequence[Message], timeline: LogTimeline) -> bool:
+    """Return whether a service keeps logging a message that was not among its earlier lines."""
+    is_absent_from_baseline = len(recent) == len(group.messages)
+    keeps_coming = len(recent) >= MIN_NEW_MESSAGE_LINES
+    return is_absent_from_baseline and keeps_coming and timeline.logged_in_baseline(group.service)
+
+
+def _is_response_to_alert(group: MessageGroup, reason: ParsedError, recent: Sequence[Message], period: Period) -> bool:
+    """Return whether the messages report an orderly restart or change that came after the first alert."""
+    return reason.kind == "changed" and group.is_routine and recent[0].at > period.first_alert
+
+
+def _is_more_frequent(recent: Sequence[Message], earlier_count: int, timeline: LogTimeline) -> bool:
+    recent_seconds = max(min(timeline.period.now, recent[-1].at) - recent[0].at, MIN_COMPARED_SECONDS)
+    baseline_seconds = max(timeline.baseline_end - timeline.baseline_start, 1)
+    expected_count = earlier_count * recent_seconds / baseline_seconds
+    return len(recent) >= MIN_FREQUENCY_FACTOR * max(expected_count, 1)
+
+
+def _without_background(recent: list[Message], period: Period) -> list[Message]:
+    return [message for message in recent if message.at >= period.onset - MAX_SECONDS_BEFORE_ONSET] or recent
+
+
+def _reason(group: MessageGroup, text: str, *, is_novel: bool = False) -> ParsedError | None:
+    """Return the reason that a message gives, or None if the message says nothing about an incident."""
+    reason = parse_error(text, is_routine=group.is_routine)
+    if reason is None:
+        return _unknown_reason(group, text, is_novel=is_novel)
+    if _is_failed_call(reason) and _TO_MONITORING.search(reason.line):
+        return None  # No request waits for the export of telemetry.
+    if reason.kind in ACCESS_DENIED and _FROM_MONITORING.search(reason.line):
+        return replace(reason, kind="monitoring_denied", is_vague=False)  # This affects no user.
+    return reason
+
+
+def _unknown_reason(group: MessageGroup, text: str, *, is_novel: bool) -> ParsedError | None:
+    if not group.is_routine:
+        return ParsedError(kind="error", is_vague=False, line=text, excerpt=excerpt_of(text))
+    is_access_log = " HTTP/" in text
+    if is_novel and not is_access_log:
+        return ParsedError(kind="new_message", is_vague=False, line=text, excerpt=excerpt_of(text))
+    return None
+
+
+def _is_failed_call(reason: ParsedError) -> bool:
+    return observation_kind(reason.kind).about in ("peer", "dns") or reason.kind in OF_CLOUD_ROLE

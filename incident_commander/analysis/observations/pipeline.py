@@ -1,0 +1,25 @@
+"""The steps that lead from raw telemetry to observations."""
+
+from ...domain.telemetry import Observations
+from .alerts import read_alerts
+from .attribution import attribute
+from .components import Components
+from .logs import read_logs
+from .observation import Observation
+from .period import Period
+from .reconciliation import reconcile
+from .series import read_series
+from .strongest import keep_strongest, strongest_first
+
+
+def observe(telemetry: Observations, period: Period, components: Components) -> tuple[Observation, ...]:
+    """Return the observations in all log lines, alerts and series, strongest first."""
+    observations = [
+        *read_logs(telemetry, period, components),
+        *read_alerts(telemetry, components),
+        *read_series(telemetry, period, components),
+    ]
+    observations = keep_strongest(observations)
+    observations = attribute(observations, telemetry, components)
+    observations = reconcile(observations, telemetry, period, components)
+    return tuple(sorted(observations, key=strongest_first))

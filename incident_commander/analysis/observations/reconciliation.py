@@ -1,0 +1,228 @@
+"""Corrects each observation in the light of the others.
+
+A rule returns a corrected copy of an observation, None to drop it, or the observation itself if it has nothing to
+correct. The first rule in `RULES` that corrects or drops an observation decides. All rules see the other observations
+as they were before any correction.
+"""
+
+from collections.abc import Callable, Sequence, Set
+from dataclasses import dataclass, replace
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import Observations
+from ..meaning.observation_kinds import EXHAUSTED, SIDE_EFFECTS, STOPPED
+from .components import Components
+from .liveness import running_components
+from .observation import MIN_SIGNIFICANT_STRENGTH, Observation, ObservationIndex
+from .period import Period
+
+NO_IMPACT_FACTOR = 0.3
+"""Scales the size of a full resource that affects nobody. It stays a lead, but ranks below faults with an impact."""
+MAX_SECONDS_FROM_EXIT = 45.0
+"""A log line belongs to the exit of its process if it is this close, because only the next scrape notices the exit."""
+MIN_EXIT_REASON_SIZE = 0.9
+"""The size of the reason that a process gives as it exits. It cannot repeat the line, so one counts nearly in full."""
+INFERRED_HANG_FACTOR = 0.8
+"""Scales the size of a hang that is inferred from timeouts, so that a hang that was measured ranks higher."""
+
+
+@dataclass(frozen=True, slots=True)
+class Context:
+    """What a rule knows besides its observation. `running` holds the components that show signs of life."""
+
+    observations: ObservationIndex
+    components: Components
+    running: Set[ServiceName]
+
+
+Rule = Callable[[Observation, Context], Observation | None]
+
+
+def reconcile(
+    observations: Sequence[Observation], telemetry: Observations, period: Period, components: Components
+) -> list[Observation]:
+    """Return the observations after their correction, without those that the others explain away."""
+    index = ObservationIndex(observations)
+    context = Context(index, components, running=running_components(index, telemetry, period))
+    corrected = [_apply_rules(each, context) for each in observations]
+    return [each for each in corrected if each is not None]
+
+
+def _apply_rules(observation: Observation, context: Context) -> Observation | None:
+    for rule in RULES:
+        corrected = rule(observation, context)
+        if corrected is not observation:
+            return corrected
+    return observation
+
+
+def _stopped_but_running(observation: Observation, context: Context) -> Observation:
+    """A component that seems to have stopped but shows signs of life is only unmonitored, or cut off from its callers.
+
+    For example, `up` falls to 0 because an exporter has crashed, while the database goes on logging.
+    """
+    if observation.kind not in STOPPED or observation.about not in context.running:
+        return observation
+    if not context.observations.kinds_reported_by_others(observation.about):
+        return replace(observation, kind="unmonitored")
+    series = observation.series
+    if series is not None and series.metric == "up" and series.instance:
+        return observation  # one instance is down, and the signs of life come from the others
+    return replace(observation, kind="unavailable")
+
+
+def _exhausted_without_impact(observation: Observation, context: Context) -> Observation:
+    """A gauge at its limit counts for little if nothing that uses the resource shows a problem.
+
+    For example, a cache normally fills all of its memory. A gauge can also be wrong.
+    """
+    if observation.kind not in EXHAUSTED or observation.signal != "metrics":
+        return observation
+    users = _users_of(observation.about, context.components)
+    for other in context.observations.all:
+        is_same_gauge = other.kind == observation.kind and other.signal == "metrics"
+        is_specific = other.kind != "error" and other.strength >= MIN_SIGNIFICANT_STRENGTH
+        if other.about in users and is_specific and not is_same_gauge:
+            return observation
+    return replace(observation, size=NO_IMPACT_FACTOR * observation.size)
+
+
+def _users_of(component: ServiceName, components: Components) -> set[ServiceName]:
+    """Return a component, the called services that run on it, and everything that depends on one of these."""
+    hosted = [name for name in components.graph.callers if component in components.machines_of(name)]
+    users = {component, *hosted}
+    for name in (component, *hosted):
+        users.update(components.graph.dependents(name))
+    return users
+
+
+def _reason_for_exit(observation: Observation, context: Context) -> Observation:
+    """What a process logs as it goes down counts nearly in full, although it is logged only once.
+
+    For example, a server logs "invalid configuration" and exits.
+    """
+    is_in_its_log = observation.signal == "logs" and observation.source == observation.about
+    if not is_in_its_log or observation.is_effect or observation.kind == "idle":
+        return observation
+    exit_times = [each.since for each in context.observations.about(observation.about) if each.kind == "down"]
+    if any(abs(observation.since - at) <= MAX_SECONDS_FROM_EXIT for at in exit_times):
+        return replace(observation, size=max(observation.size, MIN_EXIT_REASON_SIZE))
+    return observation
+
+
+def _wrong_health_check(observation: Observation, context: Context) -> Observation:
+    """If a proxy marks a backend as down that runs and shows no fault, the proxy's health check is wrong.
+
+    For example, HAProxy checks a path that the application does not serve.
+    """
+    if observation.kind != "unavailable" or observation.signal != "metrics":
+        return observation
+    proxy = observation.source
+    backend = observation.about
+    if context.components.kind_of(proxy) != "edge" or backend == proxy or backend not in context.running:
+        return observation
+    only_gets_no_requests = context.observations.kinds_about(backend) <= {"unavailable", "idle", "failing"}
+    reports_no_fault = context.observations.kinds_from(backend) <= {"idle", "error", "changed"}
+    if only_gets_no_requests and reports_no_fault:
+        return replace(observation, kind="health_check", about=proxy)
+    return observation
+
+
+def _demand_from_retries(observation: Observation, context: Context) -> Observation | None:
+    """More requests to a store are no surge if idle sessions had already taken its connections.
+
+    For example, clients keep retrying at PgBouncer while open transactions hold all connections to PostgreSQL.
+    """
+    if observation.kind != "demand" or not context.components.is_store(observation.about):
+        return observation
+    stores = {observation.about, *context.components.callees(observation.about)}
+    held = context.observations.of_kind("held")
+    was_held_before = any(each.about in stores and each.since < observation.since for each in held)
+    return None if was_held_before else observation
+
+
+def _slow_monitoring(observation: Observation, context: Context) -> Observation | None:
+    """If the links to several machines seem slow, the monitoring is slow, for example an overloaded Prometheus."""
+    if observation.kind != "slow_link":
+        return observation
+    is_slow_elsewhere = any(each.about != observation.about for each in context.observations.of_kind("slow_link"))
+    return None if is_slow_elsewhere else observation
+
+
+def _silent_but_running(observation: Observation, context: Context) -> Observation | None:
+    """A silent log is no fault if the component runs and no work waits, for example when no requests arrive."""
+    if observation.kind != "idle" or observation.signal != "logs" or observation.about not in context.running:
+        return observation
+    return observation if "backlog" in context.observations.kinds_about(observation.about) else None
+
+
+def _idle_with_backlog(observation: Observation, context: Context) -> Observation:
+    """A component that is idle while work waits has stalled, for example a worker whose queue keeps growing."""
+    if observation.kind == "idle" and "backlog" in context.observations.kinds_about(observation.about):
+        return replace(observation, kind="stalled")
+    return observation
+
+
+def _idle_with_timeouts(observation: Observation, context: Context) -> Observation:
+    """An idle component whose callers time out hangs, for example a frozen process that still holds its port."""
+    name = observation.about
+    if observation.kind != "idle" or name in context.running:
+        return observation
+    callers_time_out = "timed_out" in context.observations.kinds_reported_by_others(name)
+    if callers_time_out and "down" not in context.observations.kinds_about(name):
+        return replace(observation, kind="hung", size=INFERRED_HANG_FACTOR * observation.size)
+    return observation
+
+
+def _idle_without_demand(observation: Observation, context: Context) -> Observation | None:
+    """Work that stops because none arrives is no fault, for example in a database whose application is down."""
+    name = observation.about
+    if observation.kind != "idle" or context.observations.kinds_reported_by_others(name):
+        return observation
+    kinds_at_callers = {
+        each.kind for each in context.observations.all if name in context.components.callees(each.about)
+    }
+    callers_keep_trying = "cut_off" in kinds_at_callers and "idle" not in kinds_at_callers
+    return observation if callers_keep_trying else None
+
+
+def _blocked_network_path(observation: Observation, context: Context) -> Observation:
+    """If callers cannot connect to a component that runs and shows no fault, the path to it is blocked.
+
+    For example, a firewall rule drops the packets to a healthy database.
+    """
+    if observation.kind not in ("refused", "timed_out") or not _is_call_to_running_component(observation, context):
+        return observation
+    # A surge of traffic could make it time out by itself.
+    harmless = SIDE_EFFECTS - {"demand"}
+    if context.observations.kinds_from(observation.about) <= harmless:
+        return replace(observation, kind="unreachable")
+    return observation
+
+
+def _refused_while_running(observation: Observation, context: Context) -> Observation:
+    """A refused connection does not show that a running component is down. It may listen on another port."""
+    if observation.kind != "refused" or not _is_call_to_running_component(observation, context):
+        return observation
+    was_down = context.observations.kinds_about(observation.about) & {"down", "crashed"}
+    return observation if was_down else replace(observation, kind="unavailable")
+
+
+def _is_call_to_running_component(observation: Observation, context: Context) -> bool:
+    return observation.is_placed and observation.about != observation.source and observation.about in context.running
+
+
+RULES: tuple[Rule, ...] = (
+    _stopped_but_running,
+    _exhausted_without_impact,
+    _reason_for_exit,
+    _wrong_health_check,
+    _demand_from_retries,
+    _slow_monitoring,
+    _silent_but_running,
+    _idle_with_backlog,
+    _idle_with_timeouts,
+    _idle_without_demand,
+    _blocked_network_path,
+    _refused_while_running,
+)

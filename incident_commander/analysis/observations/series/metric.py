@@ -1,0 +1,126 @@
+"""Combines a series with what its name says about it, and words an observation about it."""
+
+import re
+from dataclasses import dataclass
+from functools import lru_cache
+
+from ....domain.base import ServiceName
+from ....domain.telemetry import MetricSeries, from_epoch
+from ....domain.texts.secret_patterns import redacted
+from ....domain.texts.wording import metric_of
+from ...meaning import Measure, measure_of
+from ...meaning.metric_kinds import meaning_of, words_in
+from ...words import amount
+from ..observation import Observation
+from .baseline import LevelShift, SplitSeries
+
+MAX_QUOTED_NAME_CHARACTERS = 160
+"""A name with its labels is cut at this length, so that the sentence that quotes it stays readable."""
+
+_LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
+_HOUSEKEEPING = re.compile(
+    r"^(?:go|python|probe(?!_success_ratio)|scrape)_|^nginx_connections_waiting"
+    r"|_(?:gc|scrape|exporter|max|bgwriter|checkpoints?|virtual)_(?!conn|fds)"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Metric:
+    """A series with its name and labels taken apart, and with what it measures.
+
+    Attributes:
+        name: The name without the labels.
+        is_standard: Whether it is one of the series that are read for every service, such as `error_rate`. Their names
+            and units follow no exporter.
+    """
+
+    series: MetricSeries
+    name: str
+    labels: dict[str, str]
+    measure: Measure
+    samples: SplitSeries
+    is_standard: bool
+
+    @classmethod
+    def of(cls, series: MetricSeries, samples: SplitSeries, *, is_standard: bool) -> "Metric":
+        """Work out what a series measures."""
+        name, _, label_text = series.metric.partition("{")
+        labels = dict(_LABEL.findall(label_text))
+        measure = _measure(series, name, labels)
+        return cls(series=series, name=name, labels=labels, measure=measure, samples=samples, is_standard=is_standard)
+
+    @property
+    def words(self) -> str:
+        """The words of the name and the labels, in lower case and separated by spaces."""
+        return _words(self.series.metric)
+
+    @property
+    def unit(self) -> str:
+        """The unit of the series, such as `ms` or `count`."""
+        return self.series.unit
+
+    @property
+    def is_rate(self) -> bool:
+        """Whether it counts events per second."""
+        return self.series.unit == "per_second"
+
+    @property
+    def standard_kind(self) -> str:
+        """What a standard series measures, such as `errors` or `latency`. It is empty for any other series."""
+        return meaning_of(self.name, self.unit).kind if self.is_standard else ""
+
+    @property
+    def is_housekeeping(self) -> bool:
+        """Whether it is about a runtime's internals, the monitoring, a past maximum or idle connections."""
+        return _HOUSEKEEPING.search(self.name) is not None
+
+    def observation(self, kind: str, shift: LevelShift, *, about: ServiceName, is_placed: bool = True) -> Observation:
+        """Return the observation that this series has shifted."""
+        return Observation(
+            kind=kind,
+            about=about,
+            source=self.series.service,
+            signal="metrics",
+            what=self._describe(kind, shift),
+            since=shift.since,
+            size=shift.size,
+            is_placed=is_placed,
+            series=self.series,
+        )
+
+    def _describe(self, kind: str, shift: LevelShift) -> str:
+        time = f"{from_epoch(shift.since):%H:%M} UTC"
+        if kind == "changed":
+            return f"{self.series.service} restarted at {time}"
+        verb = "rose" if shift.after > shift.before else "fell"
+        before = amount(shift.before, self.unit)
+        after = amount(shift.after, self.unit)
+        return f"{self._subject()} {verb} from {before} to {after} at {time}"
+
+    def _subject(self) -> str:
+        series = self.series
+        if self.is_standard:
+            title = metric_of(series.metric, series.service)
+            is_ordinary_word = title[1:2].islower()  # unlike "CPU", which keeps its capitals
+            return f"the {title[0].lower()}{title[1:]}" if is_ordinary_word else f"the {title}"
+        # An exporter's own name is kept, so that it can be looked up.
+        name = series.metric[:MAX_QUOTED_NAME_CHARACTERS]
+        if self.name == "up" and series.instance:
+            name += f" on {series.instance}"
+        return f"{redacted(name)} of {series.service}"
+
+
+def _measure(series: MetricSeries, name: str, labels: dict[str, str]) -> Measure:
+    """Classify the exporter's metric from which a series was computed, since counters arrive here as rates."""
+    if name.endswith("_mean"):
+        return measure_of(name.removesuffix("_mean") + "_sum", labels, "histogram", series.help)
+    is_share_of_time = series.unit == "ratio" and series.reach > 0 and bool(series.help)
+    is_counter = series.unit.endswith("per_second") or is_share_of_time
+    if is_counter and name.endswith("_count"):
+        return measure_of("requests_total", labels, "counter")
+    return measure_of(name, labels, "counter" if is_counter else "gauge", series.help)
+
+
+@lru_cache(maxsize=16384)
+def _words(metric: str) -> str:
+    return " ".join(words_in(metric))

@@ -1,0 +1,98 @@
+"""Reads the series of each component, and says whether an observation is about it or about a dependency."""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence, Set
+from dataclasses import replace
+
+from ....domain.base import ServiceName
+from ....domain.telemetry import MetricSeries, Observations
+from ...meaning.observation_kinds import observation_kind
+from ..components import Components
+from ..observation import DOUBTFUL_FACTOR, Observation
+from ..period import Period
+from .baseline import LevelShift, SplitSeries
+from .limits import read_limits
+from .metric import Metric
+from .rules import first_match
+from .scrapes import kind_after_timeouts, read_slow_scrapes
+
+_USEFUL_NODE_METRICS = re.compile(r"node_(?:filesystem|disk_util|filefd|nf_conntrack|timex_offset)")
+"""Matches the series of the node exporter that are read. Its hundreds of others move with any change in load."""
+
+
+def read_series(telemetry: Observations, period: Period, components: Components) -> Iterator[Observation]:
+    """Yield what the series of each component show about the component or about its dependencies."""
+    by_service: defaultdict[ServiceName, list[MetricSeries]] = defaultdict(list)
+    for series in (*telemetry.metrics, *telemetry.discovered):
+        by_service[series.service].append(series)
+    standard = frozenset(telemetry.metrics)
+    for service, all_series in by_service.items():
+        metrics = _metrics_with_baseline(all_series, standard, period)
+        # Other rules judge the standard resource metrics of a service, and can tell a leak from a faulty gauge.
+        resources = [metric for metric in metrics if components.is_discovered or not metric.is_standard]
+        observations = (
+            *read_limits(service, resources, components),
+            *read_slow_scrapes(service, all_series, metrics, components),
+            *_read_shifts(metrics, components),
+        )
+        for observation in observations:
+            yield _discount_if_routine(observation, telemetry, period)
+
+
+def _metrics_with_baseline(
+    all_series: Sequence[MetricSeries], standard: Set[MetricSeries], period: Period
+) -> list[Metric]:
+    begins = min((float(series.timestamps[0]) for series in all_series if series.timestamps.size), default=0.0)
+    metrics = []
+    for series in all_series:
+        if series.metric.startswith("node_") and not _USEFUL_NODE_METRICS.match(series.metric):
+            continue
+        if samples := SplitSeries.of(series, period, begins):
+            metrics.append(Metric.of(series, samples, is_standard=series in standard))
+    return metrics
+
+
+def _read_shifts(metrics: Sequence[Metric], components: Components) -> Iterator[Observation]:
+    for metric in metrics:
+        match = None if metric.is_housekeeping else first_match(metric)
+        if match is None or match.shift is None:
+            continue
+        kind = kind_after_timeouts(match.kind, metric, metrics)
+        dependency = components.called_in(metric.series.service, metric.name, metric.labels)
+        if not _is_noise(kind, metric.series.service, dependency, components):
+            yield _observation(metric, kind, match.shift, dependency=dependency, components=components)
+
+
+def _is_noise(kind: str, service: ServiceName, dependency: ServiceName | None, components: Components) -> bool:
+    if kind == "idle":
+        # A service stops calling a dependency for many reasons.
+        return dependency is not None
+    if kind == "misses":
+        # A program has many small caches, which miss whenever its work changes.
+        return components.kind_of(dependency or service) != "cache"
+    if observation_kind(kind).about == "dns":
+        # Resolvers try several names for each lookup, so only the server's count says much.
+        return components.kind_of(service) != "dns"
+    return False
+
+
+def _observation(
+    metric: Metric, kind: str, shift: LevelShift, *, dependency: ServiceName | None, components: Components
+) -> Observation:
+    if dependency:
+        # A flag about a dependency, such as a proxy's state of a backend, says whether it is available.
+        return metric.observation("unavailable" if kind == "setting" else kind, shift, about=dependency)
+    service = metric.series.service
+    may_be_passed_on = observation_kind(kind).about != "self" and kind != "failing"
+    measures_service_itself = components.is_store(service) or "probe" in metric.name
+    return metric.observation(kind, shift, about=service, is_placed=measures_service_itself or not may_be_passed_on)
+
+
+def _discount_if_routine(observation: Observation, telemetry: Observations, period: Period) -> Observation:
+    """Discount a rise that also took place at this time on a day without alerts."""
+    day = period.recurs(observation.series, telemetry.quiet_days) if observation.series else ""
+    if not day:
+        return observation
+    what = f"{observation.what}, as it did {day} without harm"
+    return replace(observation, what=what, size=DOUBTFUL_FACTOR * observation.size)
