@@ -11,10 +11,11 @@ from ...domain.texts.wording import full_stop
 from ..clues import Clue
 from ..defects.finding import CERTAIN, POSSIBLE, PROBABLE, PROVEN, Finding, side_note_on_response
 from .blame import Blamed
+from .logged_errors import DETAIL
 from .placeholders import Placeholders
 from .signatures import Signature
 from .undoing import Undoing, restoring, undoing
-from .view import DETAIL, Account
+from .view import Account
 
 
 def finding_of(
@@ -37,45 +38,70 @@ def finding_of(
         values: The placeholders of the signature's texts, beyond the resource's own settings and status.
         reason: A clause that says why, in place of the description of the change.
     """
-    given = {"service": service, **(values or {})}
-    names = Placeholders(resource, account, given)
-    reason = reason or _reason(blamed, signs)
-    what = names.text(signature.what)
-    what = full_stop(f"{what}{'; ' if ':' in signature.what else ': '}{reason}" if reason else what)
-    is_symptom, certainty = _weighed(signature, blamed, certainty)
-    found = Finding(
-        None, signature.fault, what, names.text(signature.fix), names.command(signature.command) or names.inspection(),
-        from_epoch(since), certainty, name=service, is_symptom=is_symptom, resource=resource, signs=tuple(signs),
+    values = {"service": service, **(values or {})}
+    placeholders = Placeholders(resource, account, values)
+    reason = reason or _default_reason(blamed, signs)
+    finding = Finding(
+        app=None,
+        name=service,
+        resource=resource,
+        fault=signature.fault,
+        what=_description(signature, placeholders, reason),
+        fix=placeholders.text(signature.fix),
+        command=placeholders.command(signature.command) or placeholders.inspection(),
+        since=from_epoch(since),
+        certainty=min(certainty, _max_certainty(signature, blamed)),
+        is_symptom=_is_symptom(signature, blamed),
+        signs=tuple(signs),
         victims=() if resource.service else tuple(account.state.users(resource)),
-        cures=_other_cures(signature, resource, given, account),
-    )  # fmt: skip
+        cures=_other_cures(signature, resource, values, account),
+    )
+    undo = None
     if blamed:
-        found = _with_change(found, blamed, reason)
-    if blamed and account.is_response(blamed.change, blamed.resource):
-        return as_response(found, account)
-    undo = (blamed and undoing(blamed, since, account)) or _switching(signature, resource, found, account)
-    return _with_undoing(found, undo, signature) if undo else found
+        finding = _with_change(finding, blamed, reason)
+        if account.is_response(blamed.change, blamed.resource):
+            return as_response(finding, account)
+        undo = undoing(blamed, since, account)
+    undo = undo or _switching_on(signature, resource, finding, account)
+    return _with_undoing(finding, undo, signature) if undo else finding
 
 
-def as_response(found: Finding, account: Account) -> Finding:
+def as_response(finding: Finding, account: Account) -> Finding:
     """Return a finding about a response to the incident as a side note."""
-    inspection = Placeholders(found.resource, account, {}).inspection() if found.resource else ""
-    return side_note_on_response(found, inspection)
+    inspection = Placeholders(finding.resource, account, {}).inspection() if finding.resource else ""
+    return side_note_on_response(finding, inspection)
 
 
-def _reason(blamed: Blamed | None, signs: Sequence[Clue]) -> str:
-    return blamed.clause if blamed else next((each.what for each in signs if each.signal == "logs"), "")
+def _default_reason(blamed: Blamed | None, signs: Sequence[Clue]) -> str:
+    """Return the change that caused a defect, or else the first log line that shows it."""
+    if blamed:
+        return blamed.clause
+    return next((sign.what for sign in signs if sign.signal == "logs"), "")
 
 
-def _weighed(signature: Signature, blamed: Blamed | None, certainty: float) -> tuple[bool, float]:
-    """Return whether another defect may explain a finding, and the finding's certainty."""
+def _description(signature: Signature, placeholders: Placeholders, reason: str) -> str:
+    what = placeholders.text(signature.what)
+    if not reason:
+        return full_stop(what)
+    separator = ";" if ":" in signature.what else ":"
+    return full_stop(f"{what}{separator} {reason}")
+
+
+def _max_certainty(signature: Signature, blamed: Blamed | None) -> float:
     if signature.needs == "change":  # timing is its main evidence
-        return True, min(certainty, CERTAIN)
+        return CERTAIN
+    if signature.is_symptom and blamed is None:
+        return POSSIBLE if signature.is_vague else PROBABLE
+    return PROVEN
+
+
+def _is_symptom(signature: Signature, blamed: Blamed | None) -> bool:
+    """Return whether another defect may explain a finding. Only a specific setting or call rules that out."""
+    if signature.needs == "change":
+        return True
     if not signature.is_symptom:
-        return False, certainty
-    if blamed is None:
-        return True, min(certainty, POSSIBLE if signature.is_vague else PROBABLE)
-    return blamed.change.kind == "deploy" and not blamed.edit, certainty
+        return False
+    return blamed is None or (blamed.change.kind == "deploy" and not blamed.edit)
 
 
 def _other_cures(
@@ -83,38 +109,40 @@ def _other_cures(
 ) -> tuple[Cure, ...]:
     """Return the cures that do not undo a change."""
     owners = (*account.state.using(resource), *account.state.referring(resource, "part"))
-    own = (each for each in owners if each.service == values["service"] and each.kind != "scalable_target")
-    owner = next(own, resource)
-    scaled = ".".join(filter(None, (values.get("part"), values.get("setting")))) if resource.kind == "table" else ""
-    actions = (name for name in signature.cures if name != "restore_setting")
-    return tuple(Cure(action=name, resource=owner.id, setting=scaled) for name in actions)
+    in_service = (each for each in owners if each.service == values["service"] and each.kind != "scalable_target")
+    owner = next(in_service, resource)
+    setting = ""
+    if resource.kind == "table":  # a table has several capacities, so the cure has to name one
+        setting = ".".join(values[key] for key in ("part", "setting") if values.get(key))
+    actions = (action for action in signature.cures if action != "restore_setting")
+    return tuple(Cure(action=action, resource=owner.id, setting=setting) for action in actions)
 
 
-def _with_change(found: Finding, blamed: Blamed, reason: str) -> Finding:
-    made = Clue("changes", full_stop(blamed.clause), DETAIL, blamed.change.at.timestamp())
-    signs = found.signs if blamed.clause == reason else (*found.signs, made)
-    return replace(found, resource=blamed.resource, change=blamed.change, signs=signs)
+def _with_change(finding: Finding, blamed: Blamed, reason: str) -> Finding:
+    change_clue = Clue("changes", full_stop(blamed.clause), DETAIL, blamed.change.at.timestamp())
+    signs = finding.signs if blamed.clause == reason else (*finding.signs, change_clue)
+    return replace(finding, resource=blamed.resource, change=blamed.change, signs=signs)
 
 
-def _switching(signature: Signature, resource: Resource, found: Finding, account: Account) -> Undoing | None:
-    if not signature.switch or found.certainty < PROBABLE:
+def _switching_on(signature: Signature, resource: Resource, finding: Finding, account: Account) -> Undoing | None:
+    if not signature.switch or finding.certainty < PROBABLE:
         return None
     undo = restoring(resource, *signature.switch, account)
-    return replace(undo, instruction=found.fix) if undo else None
+    return replace(undo, instruction=finding.fix) if undo else None
 
 
-def _with_undoing(found: Finding, undo: Undoing, signature: Signature) -> Finding:
+def _with_undoing(finding: Finding, undo: Undoing, signature: Signature) -> Finding:
     fix = undo.instruction
-    if found.fix and not signature.switch:
-        fix += f" Alternatively, {found.fix[0].lower()}{found.fix[1:]}"
-    own = (undo.cure,) if undo.cure else ()
-    is_last = "restore_setting" in signature.cures and not undo.release
+    if finding.fix and not signature.switch:
+        fix += f" Alternatively, {finding.fix[0].lower()}{finding.fix[1:]}"
+    undo_cures = (undo.cure,) if undo.cure else ()
+    is_last_resort = "restore_setting" in signature.cures and not undo.release
     is_release = bool(undo.release) or undo.cure is None
     return replace(
-        found,
-        fault="bad_deploy" if is_release and found.fault == "service_down" else found.fault,
+        finding,
+        fault="bad_deploy" if is_release and finding.fault == "service_down" else finding.fault,
         fix=fix,
-        command=undo.command or found.command,
+        command=undo.command or finding.command,
         rollout=undo.release,
-        cures=(*found.cures, *own) if is_last else (*own, *found.cures),
+        cures=(*finding.cures, *undo_cures) if is_last_resort else (*undo_cures, *finding.cures),
     )

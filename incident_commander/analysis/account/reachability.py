@@ -3,7 +3,7 @@
 A connection counts as blocked only if the configuration that was read proves it.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Network, ip_network
 
@@ -13,6 +13,7 @@ _INTERNET = IPv4Network("0.0.0.0/0")
 _EPHEMERAL_PORT = 49152
 """A port that every operating system's clients use as their own end of a connection."""
 _DEFAULT_ACL_RULE = 32767
+"""The number of the rule that ends every network ACL, denies everything and cannot be removed."""
 _AUTHORIZE = "aws ec2 authorize-security-group-{way} --group-id {group} --protocol tcp --port {port}"
 
 
@@ -32,99 +33,183 @@ class Block:
     is_broken: bool = False
 
 
+@dataclass(frozen=True, slots=True)
+class _Endpoint:
+    """The place of a resource in the network. `ranges` is empty if its addresses are unknown."""
+
+    groups: Sequence[Resource]
+    subnets: Sequence[Resource]
+    ranges: Sequence[IPv4Network]
+
+
 def block_between(caller: Resource, target: Resource, port: int, state: AccountState) -> Block | None:
     """Return what blocks a connection from a resource in a VPC to another one, or to a host on the internet."""
-    own, theirs = (state.linked(each, "security_group") for each in (caller, target))
-    if not all(each.is_current and not each.is_missing for each in (*own, *theirs)):
+    client = _endpoint(caller, state)
+    server = _endpoint(target, state)
+    if not all(group.is_current and not group.is_missing for group in (*client.groups, *server.groups)):
         return None
-    here, there = (state.linked(each, "subnet") for each in (caller, target))
-    near, far = _ranges(here), [_INTERNET] if target.kind == "host" else _ranges(there)
-    if theirs and not _admits(theirs, "in", port, own, near):
-        values = {"way": "ingress", "group": theirs[0].id, "port": str(port), "peer": own[0].id}
-        why, fix = "has no rule that allows it", "Allow port {port} from {peer} in the security group {group}."
-        return Block(theirs, f"the {theirs[0].label} {why}", fix, _AUTHORIZE + " --source-group {peer}", values)
-    if not _admits(own, "out", port, theirs, far):
-        values = {
-            "way": "egress",
-            "group": own[0].id,
-            "port": str(port),
-            "peer": theirs[0].id if theirs else "0.0.0.0/0",
-        }
-        why, fix = "has no outbound rule that allows it", "Allow port {port} to {peer} in the security group {group}."
-        command = _AUTHORIZE + (" --source-group {peer}" if theirs else " --cidr {peer}")
-        return Block(own, f"the {own[0].label} {why}", fix, command, values)
-    # Network ACLs keep no state, so the answer needs rules of its own. They do not apply within a subnet.
-    ends = [(each, far, (port, _EPHEMERAL_PORT)) for each in here] + [
-        (each, near, (_EPHEMERAL_PORT, port)) for each in there
-    ]
-    filtered = (
-        _acl_block(acl, direction, number, peer)
-        for subnet, peers, ports in ends
-        for acl in state.linked(subnet, "network_acl")
-        for peer in peers
-        for direction, number in zip(("out", "in"), ports, strict=True)
-        if peer not in _ranges([subnet])
+    if server.groups and not _admits(server.groups, "in", port, client):
+        return _missing_inbound_rule(client, server, port)
+    if not _admits(client.groups, "out", port, server):
+        return _missing_outbound_rule(client, server, port)
+
+    # Network ACLs keep no state, so the response needs rules of its own.
+    blocks = (
+        *_acl_blocks(client, server, state, outbound_port=port, inbound_port=_EPHEMERAL_PORT),
+        *_acl_blocks(server, client, state, outbound_port=_EPHEMERAL_PORT, inbound_port=port),
+        *(_route_block(subnet, peer, state) for subnet in client.subnets for peer in server.ranges),
     )
-    routed = (_route_block(subnet, peer, state) for subnet in here for peer in far)
-    return next(filter(None, (*filtered, *routed)), None)
+    return next((block for block in blocks if block), None)
 
 
-def _admits(
-    groups: Sequence[Resource], direction: str, port: int, peers: Sequence[Resource], ranges: Sequence[IPv4Network]
-) -> bool:
-    """Return whether a rule may allow a connection. If the peer's addresses are unknown, any range may."""
-    for rule in (each for group in groups for each in group.rules if _applies(each, direction, port)):
-        if rule.peer in (each.id for each in peers) or rule.peer.startswith("pl-"):
-            return True
-        if (allowed := _range(rule.peer)) and (allowed == _INTERNET or not ranges):
-            return True
-        if allowed and any(allowed.is_global if each == _INTERNET else allowed.overlaps(each) for each in ranges):
-            return True
-    return False
+def _endpoint(resource: Resource, state: AccountState) -> _Endpoint:
+    subnets = state.linked(resource, "subnet")
+    ranges = [_INTERNET] if resource.kind == "host" else _ranges(subnets)
+    return _Endpoint(groups=state.linked(resource, "security_group"), subnets=subnets, ranges=ranges)
+
+
+def _admits(groups: Sequence[Resource], direction: str, port: int, peer: _Endpoint) -> bool:
+    """Return whether a rule of some security groups may allow a connection."""
+    rules = (rule for group in groups for rule in group.rules)
+    return any(_applies(rule, direction, port) and _may_cover(rule, peer) for rule in rules)
+
+
+def _may_cover(rule: Rule, peer: _Endpoint) -> bool:
+    """Return whether a rule may be about a peer. If the peer's addresses are unknown, any range may."""
+    is_prefix_list = rule.peer.startswith("pl-")  # its addresses are not read
+    if is_prefix_list or any(group.id == rule.peer for group in peer.groups):
+        return True
+    allowed = _range(rule.peer)
+    if allowed is None:
+        return False
+    if allowed == _INTERNET or not peer.ranges:
+        return True
+    return any(allowed.is_global if each == _INTERNET else allowed.overlaps(each) for each in peer.ranges)
+
+
+def _missing_inbound_rule(client: _Endpoint, server: _Endpoint, port: int) -> Block:
+    group = server.groups[0]
+    return Block(
+        resources=server.groups,
+        why=f"the {group.label} has no rule that allows it",
+        fix="Allow port {port} from {peer} in the security group {group}.",
+        command=_AUTHORIZE + " --source-group {peer}",
+        values={"way": "ingress", "group": group.id, "port": str(port), "peer": client.groups[0].id},
+    )
+
+
+def _missing_outbound_rule(client: _Endpoint, server: _Endpoint, port: int) -> Block:
+    group = client.groups[0]
+    peer = server.groups[0].id if server.groups else str(_INTERNET)
+    return Block(
+        resources=client.groups,
+        why=f"the {group.label} has no outbound rule that allows it",
+        fix="Allow port {port} to {peer} in the security group {group}.",
+        command=_AUTHORIZE + (" --source-group {peer}" if server.groups else " --cidr {peer}"),
+        values={"way": "egress", "group": group.id, "port": str(port), "peer": peer},
+    )
+
+
+def _acl_blocks(
+    local: _Endpoint, remote: _Endpoint, state: AccountState, *, outbound_port: int, inbound_port: int
+) -> Iterator[Block | None]:
+    """Yield the result of each network ACL at one end of a connection. ACLs do not apply network a subnet."""
+    for subnet in local.subnets:
+        peers = [peer for peer in remote.ranges if peer not in _ranges([subnet])]
+        for acl in state.linked(subnet, "network_acl"):
+            for peer in peers:
+                yield _acl_block(acl, "out", outbound_port, peer)
+                yield _acl_block(acl, "in", inbound_port, peer)
 
 
 def _acl_block(acl: Resource, direction: str, port: int, peer: IPv4Network) -> Block | None:
-    rules = (each for each in acl.rules if _applies(each, direction, port) and _contains(each, peer))
-    first = min(rules, key=lambda each: each.number, default=None)
-    if not acl.is_current or not acl.rules or (first and first.allows):
+    if not acl.is_current or not acl.rules:
         return None
-    traffic, values = f"{direction}bound traffic on port {port}", {"acl": acl.id}
-    if first is None or first.number >= _DEFAULT_ACL_RULE:
-        why, command = (
-            f"no rule of the {acl.label} allows {traffic}",
-            "aws ec2 describe-network-acls --network-acl-ids {acl}",
+    rules = (rule for rule in acl.rules if _applies(rule, direction, port) and _contains(rule, peer))
+    deciding_rule = min(rules, key=lambda rule: rule.number, default=None)
+    if deciding_rule and deciding_rule.allows:
+        return None
+
+    traffic = f"{direction}bound traffic on port {port}"
+    if deciding_rule is None or deciding_rule.number >= _DEFAULT_ACL_RULE:
+        return Block(
+            resources=[acl],
+            why=f"no rule of the {acl.label} allows {traffic}",
+            fix="Allow that traffic in the network ACL {acl}.",
+            command="aws ec2 describe-network-acls --network-acl-ids {acl}",
+            values={"acl": acl.id},
         )
-        return Block([acl], why, "Allow that traffic in the network ACL {acl}.", command, values)
-    values |= {"rule": str(first.number), "way": "egress" if direction == "out" else "ingress"}
-    command = "aws ec2 delete-network-acl-entry --network-acl-id {acl} --rule-number {rule} --{way}"
-    why = f"rule {first.number} of the {acl.label} denies {traffic}"
-    return Block([acl], why, "Remove rule {rule} from the network ACL {acl}.", command, values)
+    return Block(
+        resources=[acl],
+        why=f"rule {deciding_rule.number} of the {acl.label} denies {traffic}",
+        fix="Remove rule {rule} from the network ACL {acl}.",
+        command="aws ec2 delete-network-acl-entry --network-acl-id {acl} --rule-number {rule} --{way}",
+        values={"acl": acl.id, "rule": str(deciding_rule.number), "way": "egress" if direction == "out" else "ingress"},
+    )
 
 
 def _route_block(subnet: Resource, peer: IPv4Network, state: AccountState) -> Block | None:
-    main = [table for vpc in state.linked(subnet, "vpc") for table in state.linked(vpc, "route_table")]
-    table = next(iter(state.linked(subnet, "route_table") or main), None)
+    table = _route_table(subnet, state)
     if table is None or not table.is_current:
         return None
-    routes = (each for each in table.rules if _contains(each, peer))
-    route = max(routes, key=lambda each: int(each.peer.partition("/")[2]), default=None)
-    gateway = state.find(route.target) if route else None
-    is_gone = gateway and (gateway.is_missing or gateway.value("State") in ("deleted", "deleting", "failed"))
-    if route and route.allows and not is_gone:
-        return None
-    working = (each.id for each in state.of("nat_gateway") if each.value("State") == "available")
-    values = {"table": table.id, "range": route.peer if route else str(peer), "nat": next(working, "NAT_GATEWAY_ID")}
-    values["verb"] = "replace" if route else "create"
-    command = "aws ec2 {verb}-route --route-table-id {table} --destination-cidr-block {range} --nat-gateway-id {nat}"
-    fix = "In the route table {table}, route {range} through a working NAT gateway."
-    if peer != _INTERNET:
-        command = "aws ec2 describe-route-tables --route-table-ids {table}"
-        fix = "In the route table {table}, route {range} through a working peering connection or transit gateway."
+    route = max((rule for rule in table.rules if _contains(rule, peer)), key=_prefix_length, default=None)
+    fix, command = _route_repair(peer)
+    values = {"table": table.id, "nat": _working_nat_gateway(state)}
     if route is None:
-        return Block([table], f"the {table.label} has no route to {peer}", fix, command, values)
+        return Block(
+            resources=[table],
+            why=f"the {table.label} has no route to {peer}",
+            fix=fix,
+            command=command,
+            values=values | {"range": str(peer), "verb": "create"},
+        )
+
+    gateway = state.find(route.target)
+    if route.allows and not (gateway and _is_gone(gateway)):
+        return None
     target = f"the {gateway.label}" if gateway else route.target
-    why = f"the route to {route.peer} in the {table.label} leads to {target}, which no longer exists"
-    return Block([table, *filter(None, [gateway])], why, fix, command, values, is_broken=True)
+    return Block(
+        resources=[table, gateway] if gateway else [table],
+        why=f"the route to {route.peer} in the {table.label} leads to {target}, which no longer exists",
+        fix=fix,
+        command=command,
+        values=values | {"range": route.peer, "verb": "replace"},
+        is_broken=True,
+    )
+
+
+def _route_table(subnet: Resource, state: AccountState) -> Resource | None:
+    """Return the route table of a subnet, or else the main one of its VPC."""
+    for owner in (subnet, *state.linked(subnet, "vpc")):
+        if tables := state.linked(owner, "route_table"):
+            return tables[0]
+    return None
+
+
+def _route_repair(peer: IPv4Network) -> tuple[str, str]:
+    """Return the templates of the fix and the command for a route that is missing or broken."""
+    if peer == _INTERNET:
+        return (
+            "In the route table {table}, route {range} through a working NAT gateway.",
+            "aws ec2 {verb}-route --route-table-id {table} --destination-cidr-block {range} --nat-gateway-id {nat}",
+        )
+    return (
+        "In the route table {table}, route {range} through a working peering connection or transit gateway.",
+        "aws ec2 describe-route-tables --route-table-ids {table}",
+    )
+
+
+def _working_nat_gateway(state: AccountState) -> str:
+    available = (gateway.id for gateway in state.of("nat_gateway") if gateway.value("State") == "available")
+    return next(available, "NAT_GATEWAY_ID")
+
+
+def _is_gone(gateway: Resource) -> bool:
+    return gateway.is_missing or gateway.value("State") in ("deleted", "deleting", "failed")
+
+
+def _prefix_length(route: Rule) -> int:
+    return int(route.peer.partition("/")[2])
 
 
 def _applies(rule: Rule, direction: str, port: int) -> bool:
@@ -132,16 +217,16 @@ def _applies(rule: Rule, direction: str, port: int) -> bool:
 
 
 def _contains(rule: Rule, peer: IPv4Network) -> bool:
-    return (within := _range(rule.peer)) is not None and peer.subnet_of(within)
+    return (network := _range(rule.peer)) is not None and peer.subnet_of(network)
 
 
 def _ranges(subnets: Sequence[Resource]) -> list[IPv4Network]:
-    return [found for each in subnets if (found := _range(each.value("CidrBlock")))]
+    return [network for each in subnets if (network := _range(each.value("CidrBlock")))]
 
 
 def _range(text: str) -> IPv4Network | None:
     try:
-        found = ip_network(text, strict=False)
+        network = ip_network(text, strict=False)
     except ValueError:
         return None
-    return found if isinstance(found, IPv4Network) else None
+    return network if isinstance(network, IPv4Network) else None

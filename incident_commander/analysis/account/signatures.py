@@ -19,6 +19,12 @@ class Reach(Value):
     share: float = 0.95
     below: bool = False
 
+    def is_reached(self, value: float, limit: float) -> bool:
+        """Return whether a value of the metric has reached the value of the limit."""
+        if self.below:
+            return value * self.times <= limit
+        return value * self.times >= limit * self.share
+
 
 class Signature(Value):
     """How a defect shows in one type of resource, and what to say about it."""
@@ -30,7 +36,7 @@ class Signature(Value):
     command: str = ""
     when: dict[str, re.Pattern[str]] = {}
     says: re.Pattern[str] | None = None
-    least: int = 1
+    min_reports: int = 1
     reaches: tuple[Reach, ...] = ()
     logs: re.Pattern[str] | None = None
     rises: tuple[str, ...] = ()

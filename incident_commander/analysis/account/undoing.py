@@ -1,12 +1,12 @@
 """Works out how to return an AWS resource to its state before the change that caused a defect."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ...domain.account import Resource
 from ...domain.findings import Cure
 from ...domain.texts.secret_patterns import HIDDEN
 from ..changes.overwriting import later_releases, overwritten_release, overwritten_setting
-from .blame import Blamed, release_of
+from .blame import Blamed, edits_of, release_of
 from .placeholders import Placeholders
 from .signatures import signatures
 from .view import Account
@@ -30,56 +30,83 @@ class Undoing:
 
 def undoing(blamed: Blamed, since: float, account: Account) -> Undoing | None:
     """Return how to undo a change, or None if its earlier state is unknown or is already back."""
-    resource, edit = blamed.resource, blamed.edit
+    resource = blamed.resource
     if blamed.change.kind == "deploy":
         return _rolling_back(blamed, account)
     # A function's setting reaches an alias only with a release, and only a rollback takes it back.
     if _alias_of(resource) and (release := release_of([resource], since, account)):
         return _rolling_back(release, account)
-    if (
-        edit is None
-        or edit.before is None
-        or (found := restoring(resource, edit.setting, edit.before, account)) is None
-    ):
+    edit = blamed.edit
+    if edit is None or edit.before is None:
         return None
-    overwritten = overwritten_setting(resource, edit.setting, blamed.change, account.changes)
-    return Undoing(found.cure, f"{found.instruction} {overwritten}".strip(), found.command)
+    undo = restoring(resource, edit.setting, edit.before, account)
+    if undo is None:
+        return None
+    warning = overwritten_setting(resource, edit.setting, blamed.change, account.changes)
+    return replace(undo, instruction=f"{undo.instruction} {warning}".strip())
 
 
 def restoring(resource: Resource, setting: str, previous: str, account: Account) -> Undoing | None:
     """Return how to give a setting a value, or None if it has that value or no command can set it."""
-    part, _, name = setting.rpartition(".") if setting.endswith("CapacityUnits") else ("", "", setting)
-    template = _setter(resource, f"{'part.' * bool(part)}{name}{'' if previous else '.unset'}")
+    part, name = _split_setting(setting)
+    setter_name = f"part.{name}" if part else name
+    template = _setter(resource, setter_name if previous else f"{setter_name}.unset")
     current = resource.settings.get(setting, "")
     if not template or previous in (HIDDEN, current):
         return None
-    values = {"part": part} | {name: previous, "value": previous}
+    values = {"part": part, name: previous, "value": previous}
     cure = Cure(action="restore_setting", resource=resource.id, setting=setting, previous=previous, current=current)
-    said = f"Set {setting} back to {previous}." if previous else f"Remove the setting {setting} again."
-    return Undoing(cure, said, Placeholders(resource, account, values).command(template))
+    instruction = f"Set {setting} back to {previous}." if previous else f"Remove the setting {setting} again."
+    return Undoing(cure, instruction, Placeholders(resource, account, values).command(template))
+
+
+def _split_setting(setting: str) -> tuple[str, str]:
+    """Return the part that a setting belongs to, and its name. Only the capacity of an index belongs to a part."""
+    if not setting.endswith("CapacityUnits"):
+        return "", setting
+    part, _, name = setting.rpartition(".")
+    return part, name
 
 
 def _rolling_back(release: Blamed, account: Account) -> Undoing:
-    resource, alias = release.resource, _alias_of(release.resource)
+    resource = release.resource
+    alias = _alias_of(resource)
     later = later_releases(release.change, (change for change, _ in account.changes_to([resource], account.now)))
-    earlier = _version_before(release, alias, account) or ("" if later else _preceding(resource, alias))
-    values = {"value": earlier, "part": alias.rpartition(".")[0]}
+    version = _version_before(release, alias, account)
+    if not version and not later:
+        version = _preceding(resource, alias)
+
+    command = ""
+    instruction = f"Roll back {resource.service}."
+    if version:
+        command = _rollback_command(resource, alias, version, account)
+        target = f"version {version}" if alias else version
+        instruction = f"Roll back {resource.service} to {target}."
+    elif later:
+        instruction = f"Roll back {resource.service} to the release that ran before {release.change.at:%H:%M} UTC."
+
+    if later:
+        # The rollback action goes back by one release, which would restore the one that caused the defect.
+        return Undoing(cure=None, instruction=f"{instruction} {overwritten_release(later)}", command=command)
+    cure = Cure(action="rollback", resource=resource.id)
+    return Undoing(cure=cure, instruction=instruction, command=command, release=release.change.reference)
+
+
+def _rollback_command(resource: Resource, alias: str, version: str, account: Account) -> str:
     template = _setter(resource, "FunctionVersion" if alias else "taskDefinition")
-    command = Placeholders(resource, account, values).command(template) if earlier else ""
-    to = f" to {'version ' * bool(alias)}{earlier}" if earlier else ""
-    if not later:
-        cure = Cure(action="rollback", resource=resource.id)
-        return Undoing(cure, f"Roll back {resource.service}{to}.", command, release.change.reference)
-    # The rollback action goes back by one release, which would restore the one that caused the defect.
-    to = to or f" to the release that ran before {release.change.at:%H:%M} UTC"
-    return Undoing(None, f"Roll back {resource.service}{to}. {overwritten_release(later)}", command)
+    values = {"value": version, "part": alias.rpartition(".")[0]}
+    return Placeholders(resource, account, values).command(template)
 
 
 def _version_before(release: Blamed, alias: str, account: Account) -> str:
     """Return the version that an alias pointed to before a release, or an empty string if that is unknown."""
-    changes = [change for change, _ in reversed(account.changes_to([release.resource], account.now))]
-    edits = (edit for change in changes if change.call and change.at >= release.change.at for edit in change.call.edits)
-    return next((edit.before or "" for edit in edits if edit.setting == alias), "")
+    for change, _ in reversed(account.changes_to([release.resource], account.now)):
+        if change.at < release.change.at:
+            continue
+        for edit in edits_of(change):
+            if edit.setting == alias:
+                return edit.before or ""
+    return ""
 
 
 def _preceding(resource: Resource, alias: str) -> str:

@@ -13,39 +13,29 @@ from ...domain.telemetry import Change, LogRecord
 from ..call_graph import reached_from
 from ..clues import Clue
 from ..first_symptoms import FirstSymptoms
-from ..meaning.errors import excerpt_of
-from ..words import amount, quoted
+from ..words import amount
+from .logged_errors import DETAIL, MIN_RISE_FACTOR, FrequentError, LoggedError, frequent_errors
+from .timing import BASELINE_SECONDS, CURRENT_SECONDS, LAG_SECONDS, LEAD_SECONDS
 
-LEAD_SECONDS = 1200.0
-"""How long before the problem a sign of it may appear. What was there earlier is the baseline."""
-LAG_SECONDS = 90.0
-"""How long after the start of a problem its cause may be dated, because metrics have one value for each minute."""
-DETAIL = 0.08
-"""The strength of a clue that shows the impact of a defect."""
-_CURRENT_SECONDS = 300.0
-"""The age up to which a metric's value or a log line describes the present. CloudWatch is about two minutes behind."""
-_WITHOUT_ALERT_SECONDS, _BASELINE_SECONDS = 600.0, 1800.0
-_RISEN, _FEWEST_LINES = 3.0, 2
-_ID = re.compile(r"(?i)id$|time")
-_NUMBERS = re.compile(r"[0-9a-f]{8,}|\d+")
+__all__ = ["DETAIL", "Account", "Points"]
 
+Points = Sequence[tuple[float, float]]
+"""The values of a metric, each with its time in seconds since the epoch."""
 
-@dataclass(frozen=True, slots=True)
-class Logged:
-    """An error that has become frequent. `text` is its latest line, and the times are seconds since the epoch."""
-
-    service: ServiceName
-    since: float
-    until: float
-    text: str
-    found: re.Match[str]
-
-    @property
-    def clue(self) -> Clue:
-        """The error as a clue."""
-        start = self.text.rfind("\n", 0, self.found.start()) + 1
-        line = excerpt_of(self.text[start:].partition("\n")[0], self.found.start() - start)
-        return Clue("logs", f"{self.service} logs {quoted(line)}.", DETAIL, self.since)
+_WITHOUT_ALERT_SECONDS = 600.0
+"""The period that counts as the present if an account is checked without an alert."""
+_PERIOD_SECONDS = 60
+"""CloudWatch has one value for each minute."""
+_MIN_HIGH_VALUES = 2
+"""The number of high values that make a rise, because one may be a spike."""
+_MAX_GAP_SECONDS = 2 * _PERIOD_SECONDS
+"""High values that are further apart than this are separate spikes."""
+_MIN_BASELINE_VALUES = BASELINE_SECONDS / _MAX_GAP_SECONDS
+"""A baseline with fewer values is scaled down, because CloudWatch leaves out the minutes in which nothing happened."""
+_MIN_ACTIVE_LEVEL = 0.5
+"""The baseline, per minute, below which a metric is so sparse that a pause means nothing."""
+_STOP_FACTOR = 20
+"""A metric that has fallen by this factor counts as stopped, although a trickle may remain."""
 
 
 @dataclass(frozen=True)
@@ -89,8 +79,14 @@ class Account:
 
     def needs(self, service: ServiceName) -> frozenset[ServiceName]:
         """Return the services whose failure a service can show. A queue shows that of its senders and consumers."""
-        users = [name for name, called in self.dependencies.items() if service in called and service in self.queues]
+        users = []
+        if service in self.queues:
+            users = [name for name, called in self.dependencies.items() if service in called]
         return frozenset(users).union(*(reached_from(each, self.dependencies) for each in (service, *users)))
+
+    def resources_of(self, services: Collection[ServiceName]) -> list[Resource]:
+        """Return the resources that belong to some services."""
+        return [resource for resource in self.state.resources if resource.service in services]
 
     def current(self, *kinds: str) -> Iterator[Resource]:
         """Yield the existing resources of some types whose state was read for this diagnosis."""
@@ -103,23 +99,25 @@ class Account:
 
     def parts_of(self, resource: Resource) -> list[Resource]:
         """Return a resource, the other resources of its service, and those that they use."""
-        found = {resource.id: resource}
-        found |= {each.id: each for each in self.state.resources if each.service and each.service == resource.service}
-        ahead = list(found.values())
-        while ahead:
-            linked = (self.state.find(link.to) for link in ahead.pop().links)
-            new = [each for each in linked if each and not each.service and each.id not in found]
-            found |= {each.id: each for each in new}
-            ahead += new
-        return list(found.values())
+        parts = {resource.id: resource}
+        if resource.service:
+            parts |= {part.id: part for part in self.resources_of([resource.service])}
+        unvisited = list(parts.values())
+        while unvisited:
+            linked = (self.state.find(link.to) for link in unvisited.pop().links)
+            new_parts = [part for part in linked if part and not part.service and part.id not in parts]
+            parts |= {part.id: part for part in new_parts}
+            unvisited += new_parts
+        return list(parts.values())
 
     def changes_to(self, resources: Iterable[Resource], before: float) -> list[tuple[Change, Resource]]:
         """Return the changes that took effect in some resources up to a time, the latest first."""
-        known = {each.id: each for each in resources}
-        made = {(c.reference, c.at): (c, c.call) for c in self.changes if c.call and not c.call.error}
-        found = [(change, known[call.resource]) for change, call in made.values() if call.resource in known]
-        timely = (each for each in found if each[0].at.timestamp() <= before + LAG_SECONDS)
-        return sorted(timely, key=lambda each: each[0].at, reverse=True)
+        resources_by_id = {resource.id: resource for resource in resources}
+        return [
+            (change, resources_by_id[resource_id])
+            for change, resource_id in self._successful_changes
+            if resource_id in resources_by_id and change.at.timestamp() <= before + LAG_SECONDS
+        ]
 
     def is_response(self, change: Change, resource: Resource) -> bool:
         """Return whether a change was made clearly after the first symptoms, so that it cannot be their cause."""
@@ -129,82 +127,105 @@ class Account:
         """Return the changes to some resources that were made clearly after the first symptoms, the latest first."""
         return [each for each in self.changes_to(resources, self.now) if self.is_response(*each)]
 
-    def logged(self, services: Collection[ServiceName], pattern: re.Pattern[str]) -> Logged | None:
+    def logged_error(self, services: Collection[ServiceName], pattern: re.Pattern[str]) -> LoggedError | None:
         """Return the most frequent error of some services that matches a pattern, if it is new or has increased."""
-        return next(iter(self.all_logged(services, pattern)), None)
+        errors = self.logged_errors(services, pattern)
+        return errors[0] if errors else None
 
-    def all_logged(self, services: Collection[ServiceName], pattern: re.Pattern[str]) -> list[Logged]:
+    def logged_errors(self, services: Collection[ServiceName], pattern: re.Pattern[str]) -> list[LoggedError]:
         """Return all new errors of some services that match a pattern, the most frequent first."""
-        errors = (each for each in self._errors if each[0] in services)
-        return [Logged(*each, found) for each in errors if (found := pattern.search(each[-1]))]
+        return [
+            error.with_match(match)
+            for error in self._frequent_errors
+            if error.service in services and (match := pattern.search(error.text))
+        ]
 
     def value(self, resource: Resource, name: str, part: str = "") -> str:
         """Return a setting or a status of a resource or one of its parts. It falls back on the resources nearby."""
-        return next(filter(None, (each.value(f"{part}.{name}" if part else name) for each in self._with(resource))), "")
+        full_name = f"{part}.{name}" if part else name
+        for nearby in self._nearby(resource):
+            if value := nearby.value(full_name):
+                return value
+        return ""
 
-    def points(self, resource: Resource, name: str, part: str = "") -> Sequence[tuple[float, float]]:
+    def points(self, resource: Resource, name: str, part: str = "") -> Points:
         """Return a metric of a resource or one of its parts. It falls back on the resources nearby."""
-        wanted = f"{part}.{name}" if part else name
-        return next((m.points for each in self._with(resource) for m in each.measures if m.name == wanted), ())
+        full_name = f"{part}.{name}" if part else name
+        for nearby in self._nearby(resource):
+            for measure in nearby.measures:
+                if measure.name == full_name:
+                    return measure.points
+        return ()
 
-    def recent(self, points: Sequence[tuple[float, float]]) -> list[float]:
+    def current_values(self, points: Points) -> list[float]:
         """Return the values of a metric that describe the present."""
-        return [value for at, value in points if at >= self.now - _CURRENT_SECONDS]
+        return [value for at, value in points if at >= self.now - CURRENT_SECONDS]
 
     def rise(self, resource: Resource, name: str, part: str = "", *, must_be_new: bool = True) -> Clue | None:
         """Return a clue if a metric is far above its baseline. A minute without a value counts as 0."""
         points = self.points(resource, name, part)
-        usual, recent = self._usual(points) if must_be_new else 0.0, self.recent(points)
-        least = _RISEN * usual + 1
-        if sum(value >= least for value in recent) < 2:
+        baseline = self._baseline(points) if must_be_new else 0.0
+        threshold = MIN_RISE_FACTOR * baseline + 1
+        current_values = self.current_values(points)
+        if sum(value >= threshold for value in current_values) < _MIN_HIGH_VALUES:
             return None
-        high = [at for at, value in points if value >= least and at >= self.onset - LEAD_SECONDS]
-        first = next((at for at, after in pairwise(high) if after - at <= 120), high[0])
-        what = f"{name} of {part or resource.service or resource.name} rose to {amount(max(recent), '')}."
-        return Clue("metrics", what, DETAIL, first)
+        high_times = [at for at, value in points if value >= threshold and at >= self.onset - LEAD_SECONDS]
+        what = f"{name} of {part or resource.service or resource.name} rose to {amount(max(current_values), '')}."
+        return Clue("metrics", what, DETAIL, _start_of_first_run(high_times))
 
     def stop(self, resource: Resource, name: str, part: str = "") -> Clue | None:
         """Return a clue if a metric that had values has fallen to nothing."""
         points = self.points(resource, name, part)
-        usual = self._usual(points)
-        last = max((at for at, value in points if value > usual / 20), default=None)
-        if usual < 1 / 2 or last is None or last > self.now - _CURRENT_SECONDS + 60:
+        baseline = self._baseline(points)
+        last_active = max((at for at, value in points if value > baseline / _STOP_FACTOR), default=None)
+        if baseline < _MIN_ACTIVE_LEVEL or last_active is None:
             return None
-        return Clue("metrics", f"{name} of {resource.service or resource.name} fell to 0.", DETAIL, last + 60)
+        if last_active > self.now - CURRENT_SECONDS + _PERIOD_SECONDS:  # CloudWatch may only be behind
+            return None
+        what = f"{name} of {resource.service or resource.name} fell to 0."
+        return Clue("metrics", what, DETAIL, last_active + _PERIOD_SECONDS)
 
-    def _usual(self, points: Sequence[tuple[float, float]]) -> float:
+    def start_of(self, signs: Iterable[Clue]) -> float:
+        """Return when the first of some signs began. A sign without a time began with the problem."""
+        return min((sign.at or self.onset for sign in signs), default=self.onset)
+
+    def _baseline(self, points: Points) -> float:
+        """Return the usual value of a metric before the problem."""
         end = self.onset - LEAD_SECONDS
-        values = [value for at, value in points if end - _BASELINE_SECONDS <= at < end]
-        return mean(values) * min(1.0, len(values) / (_BASELINE_SECONDS / 120)) if values else 0.0
+        values = [value for at, value in points if end - BASELINE_SECONDS <= at < end]
+        if not values:
+            return 0.0
+        return mean(values) * min(1.0, len(values) / _MIN_BASELINE_VALUES)
 
-    def _with(self, resource: Resource) -> Iterator[Resource]:
+    def _nearby(self, resource: Resource) -> Iterator[Resource]:
         """Yield a resource, what it is a part of or belongs to, and the other end of its messages."""
-        state = self.state
         yield resource
-        yield from state.referring(resource, "part", "uses")
-        yield from state.linked(resource, "queue") if resource.kind == "event_source_mapping" else ()
-        yield from (each for mapping in state.referring(resource, "consumes") for each in self._with(mapping))
-        yield from state.referring(resource, "calls") if resource.kind == "target_group" else ()
+        yield from self.state.referring(resource, "part", "uses")
+        if resource.kind == "event_source_mapping":
+            yield from self.state.linked(resource, "queue")
+        for consumer in self.state.referring(resource, "consumes"):
+            yield from self._nearby(consumer)
+        if resource.kind == "target_group":
+            yield from self.state.referring(resource, "calls")
 
     @cached_property
-    def _errors(self) -> list[tuple[ServiceName, float, float, str]]:
-        """The fields of `Logged` for each kind of line that has become frequent, the most frequent first."""
-        alike: dict[tuple[ServiceName, str], tuple[list[float], str]] = {}
-        for record in self.logs:
-            # Each field is on a line of its own, so that a quotation has only the field that matters.
-            text = "\n".join((record.message, *(value for name, value in record.attributes if not _ID.search(name))))
-            times, _ = alike.get(key := (record.service, _NUMBERS.sub("#", text[:400])), ([], ""))
-            times.append(record.at.timestamp())
-            alike[key] = times, text
-        split, found = self.onset - LEAD_SECONDS, []
-        for (service, _), (times, text) in alike.items():
-            new, old = [at for at in times if at >= split], sum(split - _BASELINE_SECONDS <= at < split for at in times)
-            since = self.onset if old else min(new, default=self.onset)
-            count = sum(at >= since - LAG_SECONDS for at in new)
-            expected = old / _BASELINE_SECONDS * (max(times) - since + LAG_SECONDS) if self.began else 0.0
-            if (
-                count >= _FEWEST_LINES + _RISEN * expected + (3 if old else 0)
-                and max(times) >= self.onset - LAG_SECONDS
-            ):
-                found.append((count, service, since, max(times), text))
-        return [each[1:] for each in sorted(found, reverse=True)]
+    def _successful_changes(self) -> list[tuple[Change, str]]:
+        """Each change whose API call succeeded, with the ID of the changed resource, the latest first."""
+        distinct = {
+            (change.reference, change.at): (change, change.call.resource)
+            for change in self.changes
+            if change.call and not change.call.error
+        }
+        return sorted(distinct.values(), key=lambda entry: entry[0].at, reverse=True)
+
+    @cached_property
+    def _frequent_errors(self) -> list[FrequentError]:
+        return frequent_errors(self.logs, self.onset, has_alert=bool(self.began))
+
+
+def _start_of_first_run(times: Sequence[float]) -> float:
+    """Return the first time that another one follows closely, or else the first time."""
+    for at, following in pairwise(times):
+        if following - at <= _MAX_GAP_SECONDS:
+            return at
+    return times[0]

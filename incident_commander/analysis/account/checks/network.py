@@ -1,25 +1,26 @@
 """Checks whether each resource can reach those that it calls."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 
-from ....domain.account import Resource
+from ....domain.account import ApiCall, Resource
 from ....domain.base import ServiceName
 from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROVEN, Finding
-from ..blame import RECENT_SECONDS, Blamed, blamed_for
+from ..blame import Blamed, blamed_for
 from ..explaining import finding_of
+from ..logged_errors import LoggedError
 from ..reachability import Block, block_between
 from ..signatures import Signature
-from ..view import Account, Logged
+from ..view import Account
 
 _NO_ANSWER = re.compile(r"timed?.?out|ETIMEDOUT|E(?:HOST|NET)UNREACH|unreachable|no route|link failure", re.I)
 _PORT = re.compile(r"(?:[\w\]]:|port[ =]+)(\d{2,5})\b(?![:.]\d)")
 _HEALTH_CHECK = re.compile(r"Target\.Timeout|Request timed out")
 _BLOCKED = Signature(fault="network_fault", what="{caller} cannot reach {target} on port {port}", fix="")
 _MOVED = _BLOCKED.updated({"settings": re.compile(r"securityGroup|subnet", re.I)})
-_CALLS = re.compile(r"Revoke|ModifySecurityGroupRules|NetworkAcl|Route|DeleteNatGateway|DetachInternetGateway")
-_FAILING = Signature(
+_BLOCKING_CALLS = re.compile(r"Revoke|ModifySecurityGroupRules|NetworkAcl|Route|DeleteNatGateway|DetachInternetGateway")
+_FAILING_HOST = Signature(
     fault="dependency_failure",
     what="The requests of {service} to {name}, which is outside this account, fail",
     fix="Check the status page of {name}, and tell its operator.",
@@ -29,6 +30,7 @@ _FAILING = Signature(
 _HOST_FAILS = r"\b5\d\d\b|unavailable|bad gateway|ECONNRE|refused|reset by|hang up"
 _NOT_RESOLVED = re.compile(r"ENOTFOUND|EAI_AGAIN|not known|no such host|UnknownHost|resolve", re.I)
 _INTERNET = Resource(kind="host", id="", name="the internet")
+_HTTPS_PORT = 443
 _RUNS_CODE = ("ecs_service", "lambda_function", "auto_scaling_group")
 
 
@@ -47,114 +49,168 @@ class _Path:
     is_assumed: bool = False
 
     @property
+    def services(self) -> tuple[ServiceName, ...]:
+        """The services at both ends. A host on the internet may have none."""
+        return (self.service, self.target.service) if self.target.service else (self.service,)
+
+    @property
     def affected(self) -> ServiceName:
         """The service with the problem. A load balancer that cannot reach its targets shows as their problem."""
-        return (self.target.service if self.caller.kind == "load_balancer" else None) or self.service
+        if self.caller.kind == "load_balancer" and self.target.service:
+            return self.target.service
+        return self.service
 
 
 def blocked_path(account: Account) -> Iterator[Finding]:
     """Report each connection that the network's configuration does not allow, and the outside hosts that fail."""
     for path in _paths(account):
         block = block_between(path.caller, path.target, path.port, account.state)
-        if block and (found := _finding(path, block, account)):
-            yield found
-    for host in (each for each in account.state.of("host") if _is_public(each.name)):
-        yield from _failing_host(host, account)
+        if block and (finding := _finding(path, block, account)):
+            yield finding
+    for host in account.state.of("host"):
+        if _is_public_host(host):
+            yield from _failing_host(host, account)
 
 
 def _failing_host(host: Resource, account: Account) -> Iterator[Finding]:
     """Yield a finding if new errors name a host outside the account. Any defect on the way to it explains those."""
-    naming = re.compile(rf"(?s)^(?=.*(?:{_NO_ANSWER.pattern}|{_HOST_FAILS})).*?{re.escape(host.name)}", re.I)
-    if (logged := account.logged(account.state.users(host), naming)) and not _NOT_RESOLVED.search(logged.text):
-        found = finding_of(_FAILING, host, logged.service, account, since=logged.since, signs=[logged.clue])
-        yield replace(found, certainty=CERTAIN, shared=host.id)
+    pattern = re.compile(rf"(?s)^(?=.*(?:{_NO_ANSWER.pattern}|{_HOST_FAILS})).*?{re.escape(host.name)}", re.I)
+    error = account.logged_error(account.state.users(host), pattern)
+    if error and not _NOT_RESOLVED.search(error.text):
+        finding = finding_of(_FAILING_HOST, host, error.service, account, since=error.since, signs=[error.clue])
+        yield replace(finding, certainty=CERTAIN, shared=host.id)
 
 
 def _paths(account: Account) -> Iterator[_Path]:
+    """Yield the connections that the resources in a VPC need, or may need."""
     state = account.state
-    inside = {each.id: each for each in state.resources if each.is_current and state.linked(each, "security_group")}
-    # An address that is kept in a secret is unknown, so any listener may be needed by a service that is affected.
-    listening = [each for each in inside.values() if each.value("port").isdigit()]
-    for caller, service in ((each, each.service) for each in inside.values() if each.service):
-        known: set[ServiceName | None] = {service}
-        for link, other in ((each, state.find(each.to)) for each in caller.links if each.kind == "calls"):
-            for target in [other, *state.referring(other, "part")] if other else ():
-                port = link.port or int((other and other.value("port")) or target.value("port") or 0)
-                if port and (target.id in inside or (target.kind == "host" and _is_public(target.name))):
-                    known.add(target.service)
-                    yield _Path(service, caller, target, port)
-        if caller.kind in _RUNS_CODE and (service in account.abnormal or account.logged([service], _NO_ANSWER)):
-            for target in (each for each in (*listening, _INTERNET) if each.service not in known):
-                yield _Path(service, caller, target, int(target.value("port") or 443), is_assumed=True)
+    in_vpc = {each.id: each for each in state.resources if each.is_current and state.linked(each, "security_group")}
+    listeners = [resource for resource in in_vpc.values() if resource.value("port").isdigit()]
+    for caller in in_vpc.values():
+        if not caller.service:
+            continue
+        paths = list(_configured_paths(caller, caller.service, in_vpc, account))
+        yield from paths
+        covered_services = {caller.service, *(path.target.service for path in paths)}
+        other_targets = [target for target in (*listeners, _INTERNET) if target.service not in covered_services]
+        yield from _assumed_paths(caller, caller.service, other_targets, account)
 
 
-def _is_public(host: str) -> bool:
-    return not host.endswith((".local", ".internal", ".amazonaws.com", ".corp", ".lan"))
+def _configured_paths(
+    caller: Resource, service: ServiceName, in_vpc: Mapping[str, Resource], account: Account
+) -> Iterator[_Path]:
+    """Yield the connections to the resources that a caller's settings refer to, and to those that contain them."""
+    for link in caller.links:
+        called = account.state.find(link.to) if link.kind == "calls" else None
+        if called is None:
+            continue
+        for target in (called, *account.state.referring(called, "part")):
+            port = link.port or int(called.value("port") or target.value("port") or 0)
+            if port and (target.id in in_vpc or _is_public_host(target)):
+                yield _Path(service=service, caller=caller, target=target, port=port)
+
+
+def _assumed_paths(
+    caller: Resource, service: ServiceName, targets: list[Resource], account: Account
+) -> Iterator[_Path]:
+    """Yield a connection to each target if a service is affected. An address that is kept in a secret is unknown."""
+    if caller.kind not in _RUNS_CODE:
+        return
+    if service in account.abnormal or account.logged_error([service], _NO_ANSWER):
+        for target in targets:
+            port = int(target.value("port") or _HTTPS_PORT)
+            yield _Path(service=service, caller=caller, target=target, port=port, is_assumed=True)
+
+
+def _is_public_host(resource: Resource) -> bool:
+    private_domains = (".local", ".internal", ".amazonaws.com", ".corp", ".lan")
+    return resource.kind == "host" and not resource.name.endswith(private_domains)
 
 
 def _finding(path: _Path, block: Block, account: Account) -> Finding | None:
-    target, (logged, is_named) = path.target, _timeouts(path, account)
-    service = path.affected
-    since = logged.since if logged else account.onset
+    error, is_named = _timeouts(path, account)
+    since = error.since if error else account.onset
     removal = _removal(path, block, since, account)
-    blamed = removal or blamed_for(_MOVED, [path.caller, target], since, account)
-    is_prompt = blamed is not None and since - blamed.change.at.timestamp() <= RECENT_SECONDS
-    is_called = target.service in account.dependencies.get(path.service, ())
-    is_needed = block.is_broken or (is_prompt and removal) or (is_called and is_named)
-    if path.is_assumed and not (logged and is_needed):
+    blamed = removal or blamed_for(_MOVED, [path.caller, path.target], since, account)
+    follows_change = blamed is not None and blamed.is_recent_at(since)
+
+    is_dependency = path.target.service in account.dependencies.get(path.service, ())
+    is_needed = block.is_broken or (follows_change and removal) or (is_dependency and is_named)
+    if path.is_assumed and not (error and is_needed):
         return None
-    is_felt = is_prompt and not account.abnormal.isdisjoint((path.service, service))
-    certainty = _certainty(logged, blamed, is_named=is_named, is_felt=is_felt)
-    values = block.values | {"port": str(path.port), "caller": path.service, "target": target.service or target.name}
-    found = finding_of(
-        _BLOCKED.updated({"fix": block.fix, "command": block.command}), block.resources[0], service, account,
-        since=since, signs=[logged.clue] if logged else (), blamed=blamed, certainty=certainty, values=values,
+
+    has_impact = follows_change and not account.abnormal.isdisjoint((path.service, path.affected))
+    values = {"port": str(path.port), "caller": path.service, "target": path.target.service or path.target.name}
+    finding = finding_of(
+        _BLOCKED.updated({"fix": block.fix, "command": block.command}),
+        block.resources[0],
+        path.affected,
+        account,
+        since=since,
+        signs=[error.clue] if error else (),
+        blamed=blamed,
+        certainty=_certainty(error, blamed, is_named=is_named, has_impact=has_impact),
+        values=block.values | values,
         reason=_reason(block, removal, blamed),
-    )  # fmt: skip
-    ends = filter(None, (path.service, target.service) if found.certainty > LATENT else ())
-    return replace(found, victims=tuple(ends), shared=block.resources[0].id)
+    )
+    victims = path.services if finding.certainty > LATENT else ()
+    return replace(finding, victims=victims, shared=block.resources[0].id)
 
 
-def _certainty(logged: Logged | None, blamed: Blamed | None, *, is_named: bool, is_felt: bool) -> float:
-    if is_named or (blamed and logged):
+def _certainty(error: LoggedError | None, blamed: Blamed | None, *, is_named: bool, has_impact: bool) -> float:
+    if is_named or (blamed and error):
         return PROVEN
-    if is_felt:
+    if has_impact:
         return CERTAIN
-    return POSSIBLE if logged else LATENT
+    return POSSIBLE if error else LATENT
 
 
 def _removal(path: _Path, block: Block, since: float, account: Account) -> Blamed | None:
     """Return the change that blocked a connection. It may be a response to timeouts that have another cause."""
-    changes = (*account.changes_to(block.resources, since), *account.responses_to(block.resources))
-    return next((made for each in changes if _is_relevant(made := Blamed(*each), path, account)), None)
+    for change, resource in (*account.changes_to(block.resources, since), *account.responses_to(block.resources)):
+        if change.call and _may_block(change.call, path, account):
+            return Blamed(change, resource)
+    return None
 
 
 def _reason(block: Block, removal: Blamed | None, blamed: Blamed | None) -> str:
-    if removal and removal.change.call and removal.change.call.name.startswith("Revoke"):
+    if removal and removal.call_name.startswith("Revoke"):
         return f"{removal.who} removed that rule from the {removal.resource.label} {removal.when}"
     return f"{block.why}, since {blamed.clause}" if blamed else block.why
 
 
-def _is_relevant(made: Blamed, path: _Path, account: Account) -> bool:
-    """Return whether a change may have blocked a connection. A rule for other ports or groups has not."""
-    call = made.change.call
-    if call is None or not call.name.startswith("Revoke"):
-        return call is not None and _CALLS.search(call.name) is not None
-    said = {each.setting.lower(): map(int, re.findall(r"-?\d+", each.after or "")) for each in call.edits}
-    spans = list(zip(said.get("fromport", ()), said.get("toport", ()), strict=False))
-    is_port = not spans or any(first <= path.port <= last or last <= 0 for first, last in spans)
-    groups = {name.removeprefix("ec2:") for name in call.mentions if name.startswith("ec2:sg-")} - {call.resource}
-    ends = {each.id for end in (path.caller, path.target) for each in account.state.linked(end, "security_group")}
-    return is_port and (not groups or not groups.isdisjoint(ends))
+def _may_block(call: ApiCall, path: _Path, account: Account) -> bool:
+    """Return whether a call may have blocked a connection. Revoking a rule for other ports or groups has not."""
+    if not call.name.startswith("Revoke"):
+        return _BLOCKING_CALLS.search(call.name) is not None
+    if not _covers_port(call, path.port):
+        return False
+    peer_groups = {name.removeprefix("ec2:") for name in call.mentions if name.startswith("ec2:sg-")} - {call.resource}
+    groups = {group.id for end in (path.caller, path.target) for group in account.state.linked(end, "security_group")}
+    return not peer_groups or not peer_groups.isdisjoint(groups)
 
 
-def _timeouts(path: _Path, account: Account) -> tuple[Logged | None, bool]:
+def _covers_port(call: ApiCall, port: int) -> bool:
+    """Return whether the rules of a call may be about a port. A rule for all ports has no positive number."""
+    numbers = {edit.setting.lower(): re.findall(r"-?\d+", edit.after or "") for edit in call.edits}
+    ranges = list(zip(numbers.get("fromport", ()), numbers.get("toport", ()), strict=False))
+    return not ranges or any(int(first) <= port <= int(last) or int(last) <= 0 for first, last in ranges)
+
+
+def _timeouts(path: _Path, account: Account) -> tuple[LoggedError | None, bool]:
     """Return the caller's new timeouts that may be about a connection, and whether anything names that connection."""
-    groups = account.state.linked(path.target, "target_group") if path.caller.kind == "load_balancer" else ()
-    vague = None
-    for each in account.all_logged([path.service], _NO_ANSWER):
-        ports = {int(port) for port in _PORT.findall(each.text)}
-        if path.port in ports or path.target.name in each.text:
-            return each, True
-        vague = vague or (None if ports else each)
-    return vague, any(_HEALTH_CHECK.search(each.text) for group in groups for each in group.reports)
+    error_without_port = None
+    for error in account.logged_errors([path.service], _NO_ANSWER):
+        ports = {int(port) for port in _PORT.findall(error.text)}
+        if path.port in ports or path.target.name in error.text:
+            return error, True
+        if not ports and error_without_port is None:
+            error_without_port = error
+    return error_without_port, _health_checks_time_out(path, account)
+
+
+def _health_checks_time_out(path: _Path, account: Account) -> bool:
+    if path.caller.kind != "load_balancer":
+        return False
+    groups = account.state.linked(path.target, "target_group")
+    return any(_HEALTH_CHECK.search(report.text) for group in groups for report in group.reports)

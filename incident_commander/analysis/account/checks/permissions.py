@@ -3,6 +3,7 @@
 import json
 import re
 from collections.abc import Iterator
+from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
 from ....domain.account import ApiCall, Grant, Resource
@@ -11,10 +12,13 @@ from ....domain.base import ServiceName
 from ...clues import Clue
 from ...defects.finding import CERTAIN, PROVEN, Finding
 from ...words import quoted
-from ..blame import RECENT_SECONDS, blamed_for
+from ..blame import Blamed, blamed_for
+from ..evidence import MAX_QUOTE_CHARACTERS
 from ..explaining import finding_of
+from ..logged_errors import DETAIL
 from ..signatures import Signature
-from ..view import DETAIL, Account
+from ..timing import MAX_REPORT_AGE_SECONDS, RECENT_SECONDS
+from ..view import Account
 
 _DENIED = re.compile(
     r"(?:(?:assumed-)?role/(?P<role>[\w+=,.@-]+)\S* )?is not authorized to perform:? (?P<action>[\w-]+:\w+)"
@@ -22,7 +26,7 @@ _DENIED = re.compile(
     r"|\((?:AccessDenied\w*|AuthorizationError|403)\) when calling the (?P<operation>\w+) operation"
     r"(?!.*not authorized to perform)"
 )
-_ELSEWHERE = re.compile(
+_OTHER_POLICY = re.compile(
     r"(?:explicit deny in an? |because no )(resource-based|service control|resource control|VPC endpoint|session"
     r"|permissions boundary)"
 )
@@ -48,78 +52,152 @@ _NOT_INVOKED = Signature(
     "--action lambda:InvokeFunction --principal {principal} --source-arn {source}",
     calls=re.compile("RemovePermission|SetQueueAttributes"),
 )
-_WITH_POLICIES = ("bucket", "queue", "topic", "key")
+_KINDS_WITH_POLICIES = ("bucket", "queue", "topic", "key")
 _INVOKERS = {"rest_api": "apigateway", "http_api": "apigateway", "event_rule": "events", "topic": "sns"}
-_FAILING = ("5XXError", "5xx", "FailedInvocations", "NumberOfNotificationsFailed")
+_FAILURE_METRICS = ("5XXError", "5xx", "FailedInvocations", "NumberOfNotificationsFailed")
+
+
+@dataclass(frozen=True, slots=True)
+class _Denial:
+    """A message which says that a service was denied an action. `match` is a match of `_DENIED`."""
+
+    service: ServiceName
+    match: re.Match[str]
+    clue: Clue
+
+    @property
+    def iam_action(self) -> str:
+        """The action, such as `s3:GetObject`, or an empty string if the message names only an API operation."""
+        return self.match["action"] or ""
+
+    @property
+    def action(self) -> str:
+        return self.iam_action or self.match["operation"]
+
+    @property
+    def arn(self) -> str:
+        """The resource that the action is about, or an empty string if the message does not name it."""
+        return self.match["resource"] or ""
 
 
 def denied_permission(account: Account) -> Iterator[Finding]:
     """Report the actions that a service is no longer allowed to perform."""
-    for service, found, sign in {(each[0], each[1]["action"]): each for each in _denials(account)}.values():
-        yield _of_role(service, found, sign, account)
+    # A later denial of the same action replaces an earlier one, so the clearest sources come last.
+    denials = (*_denials_in_cloudtrail(account), *_denials_in_reports(account), *_denials_in_logs(account))
+    distinct_denials = {(denial.service, denial.iam_action): denial for denial in denials}
+    for denial in distinct_denials.values():
+        yield _finding_for_role(denial, account)
     for invoker in account.current(*_INVOKERS):
         for target in account.state.linked(invoker, "lambda_function", "queue"):
-            if finding := _of_resource_policy(invoker, target, account):
+            if finding := _finding_for_resource_policy(invoker, target, account):
                 yield finding
 
 
-def _denials(account: Account) -> Iterator[tuple[ServiceName, re.Match[str], Clue]]:
-    """Yield the denials in failed API calls, in AWS's reports and in new log lines. The clearest come last."""
-    state = account.state
-    for change in (each for each in account.changes if each.at.timestamp() >= account.onset - RECENT_SECONDS / 2):
-        if (
-            change.call
-            and (found := _DENIED.search(change.call.error))
-            and (role := state.find(f"iam:{found['role']}"))
-        ):
-            sign = Clue("changes", f"CloudTrail has the failed call {change.call.name}.", DETAIL, change.at.timestamp())
-            yield from ((name, found, sign) for name in state.users(role) if name in account.abnormal)
-    for resource in state.resources:
-        for report in sorted(resource.reports, key=lambda each: each.at or state.at, reverse=True):
+def _denials_in_cloudtrail(account: Account) -> Iterator[_Denial]:
+    for change in account.changes:
+        at = change.at.timestamp()
+        if change.call is None or at < account.onset - MAX_REPORT_AGE_SECONDS:
+            continue
+        match = _DENIED.search(change.call.error)
+        role = account.state.find(f"iam:{match['role']}") if match else None
+        if match is None or role is None:
+            continue
+        clue = Clue("changes", f"CloudTrail has the failed call {change.call.name}.", DETAIL, at)
+        for service in account.state.users(role):
+            if service in account.abnormal:
+                yield _Denial(service, match, clue)
+
+
+def _denials_in_reports(account: Account) -> Iterator[_Denial]:
+    for resource in account.state.resources:
+        if not resource.service:
+            continue
+        for report in sorted(resource.reports, key=lambda report: report.at or account.state.at, reverse=True):
             at = report.at.timestamp() if report.at else account.onset
-            if resource.service and at >= account.onset - RECENT_SECONDS and (found := _DENIED.search(report.text)):
-                yield resource.service, found, Clue("account", f"AWS reports {quoted(report.text, 320)}.", DETAIL, at)
-    for logged in reversed(account.all_logged({each.service for each in state.resources if each.service}, _DENIED)):
-        yield logged.service, logged.found, logged.clue
+            if at >= account.onset - RECENT_SECONDS and (match := _DENIED.search(report.text)):
+                clue = Clue("account", f"AWS reports {quoted(report.text, MAX_QUOTE_CHARACTERS)}.", DETAIL, at)
+                yield _Denial(resource.service, match, clue)
 
 
-def _of_role(service: ServiceName, found: re.Match[str], sign: Clue, account: Account) -> Finding:
-    state, since = account.state, sign.at or account.onset
-    own = [each for each in state.resources if each.service == service]
-    roles = (role for each in own for role in state.linked(each, "role"))
-    role = next((each for each in roles if found["role"] in (each.name, None)), None)
-    action, arn = found["action"] or found["operation"], found["resource"] or ""
-    named = state.find(canonical(arn))
-    called = [named] if named else [other for each in own for other in state.linked(each, *_WITH_POLICIES)]
-    blamed = blamed_for(_NOT_AUTHORIZED, [*filter(None, [role]), *called, *own], since, account)
-    why, fix = _why(found, role)
-    values = {"action": action, "on": f" on {named.name if named else arn}" if arn else "", "command": _SIMULATE}
-    values |= {"role": role.id if role and found["action"] else "", "role_name": role.name if role else ""}
-    if role and blamed and blamed.change.call and blamed.resource is role and not fix:
-        values |= _granting(action, arn, blamed.change.call)
-    signature = _NOT_AUTHORIZED.updated({"fix": fix or _NOT_AUTHORIZED.fix, "command": values.pop("command")})
-    is_felt = bool(blamed) or service in account.abnormal or not account.alerting
+def _denials_in_logs(account: Account) -> Iterator[_Denial]:
+    """Yield the denials in new log lines, the most frequent last."""
+    services = {resource.service for resource in account.state.resources if resource.service}
+    for error in reversed(account.logged_errors(services, _DENIED)):
+        yield _Denial(error.service, error.match, error.clue)
+
+
+def _finding_for_role(denial: _Denial, account: Account) -> Finding:
+    service_resources = account.resources_of([denial.service])
+    role = _denied_role(denial, service_resources, account)
+    target = account.state.find(canonical(denial.arn))
+    policy_holders = [target] if target else _linked(service_resources, _KINDS_WITH_POLICIES, account)
+    if role:
+        policy_holders.insert(0, role)
+    since = denial.clue.at or account.onset
+    blamed = blamed_for(_NOT_AUTHORIZED, [*policy_holders, *service_resources], since, account)
+
+    why, other_fix = _explanation(denial, role)
+    values = _placeholders_of_denial(denial, role, target)
+    if blamed and blamed.change.call and blamed.resource is role and not other_fix:
+        values |= _granting(denial.action, denial.arn, blamed.change.call)
+    signature = _NOT_AUTHORIZED.updated(
+        {"fix": other_fix or _NOT_AUTHORIZED.fix, "command": values.pop("command", _SIMULATE)}
+    )
+    has_impact = blamed is not None or denial.service in account.abnormal or not account.alerting
     return finding_of(
-        signature, role or own[0], service, account, since=since, signs=[sign], blamed=blamed,
-        certainty=PROVEN if is_felt else CERTAIN, values=values,
-        reason=f"{why}, since {blamed.clause}" if blamed else why,
-    )  # fmt: skip
+        signature,
+        role or service_resources[0],
+        denial.service,
+        account,
+        since=since,
+        signs=[denial.clue],
+        blamed=blamed,
+        certainty=PROVEN if has_impact else CERTAIN,
+        values=values,
+        reason=_reason(why, blamed),
+    )
 
 
-def _why(found: re.Match[str], role: Resource | None) -> tuple[str, str]:
+def _denied_role(denial: _Denial, service_resources: list[Resource], account: Account) -> Resource | None:
+    """Return the role that a message names or, if it names none, the first role of the service."""
+    name = denial.match["role"]
+    for role in _linked(service_resources, ("role",), account):
+        if name is None or role.name == name:
+            return role
+    return None
+
+
+def _linked(resources: list[Resource], kinds: tuple[str, ...], account: Account) -> list[Resource]:
+    return [linked for resource in resources for linked in account.state.linked(resource, *kinds)]
+
+
+def _placeholders_of_denial(denial: _Denial, role: Resource | None, target: Resource | None) -> dict[str, str]:
+    target_name = target.name if target else denial.arn
+    return {
+        "action": denial.action,
+        "on": f" on {target_name}" if denial.arn else "",
+        "role": role.id if role and denial.iam_action else "",  # an API operation cannot be simulated
+        "role_name": role.name if role else "",
+    }
+
+
+def _reason(why: str, blamed: Blamed | None) -> str:
+    return f"{why}, since {blamed.clause}" if blamed else why
+
+
+def _explanation(denial: _Denial, role: Resource | None) -> tuple[str, str]:
     """Return why an action is denied, and the fix unless that is to allow the action to the role."""
-    action, arn = found["action"] or "", found["resource"] or ""
-    if where := _ELSEWHERE.search(found["why"] or ""):
-        kind = where[1] if where[1].endswith("boundary") else f"{where[1]} policy"
+    if policy := _OTHER_POLICY.search(denial.match["why"] or ""):
+        kind = policy[1] if policy[1].endswith("boundary") else f"{policy[1]} policy"
         return f"a {kind} does not allow it", f"Allow {{action}} in that {kind}."
-    grants = [each for each in role.grants if _covers(each, action, arn)] if role and action else []
-    if role and (denying := next((each for each in grants if not each.allows), None)):
-        return (
-            f"the policy {denying.policy} of the {role.label} denies it",
-            "Remove the statement that denies {action}.",
-        )
-    if role and action and not grants:
-        return f"no policy of the {role.label} allows it", ""
+    if role and denial.iam_action:
+        grants = [grant for grant in role.grants if _covers(grant, denial.iam_action, denial.arn)]
+        if not grants:
+            return f"no policy of the {role.label} allows it", ""
+        for grant in grants:
+            if not grant.allows:
+                why = f"the policy {grant.policy} of the {role.label} denies it"
+                return why, "Remove the statement that denies {action}."
     return "AWS denies the permission", ""
 
 
@@ -141,31 +219,23 @@ def _covers(grant: Grant, action: str, arn: str) -> bool:
     return is_action and (not arn or any(fnmatchcase(arn, each) for each in grant.resources))
 
 
-def _of_resource_policy(invoker: Resource, target: Resource, account: Account) -> Finding | None:
+def _finding_for_resource_policy(invoker: Resource, target: Resource, account: Account) -> Finding | None:
     """Return a finding if an AWS service fails to invoke a function or to send to a queue whose policy omits it."""
-    principal = f"{_INVOKERS[invoker.kind]}.amazonaws.com"
-    is_allowed = any(each.allows and not {principal, "*"}.isdisjoint(each.principals) for each in target.grants)
-    is_read = target.is_current and not target.is_missing and target.value("hasPolicy") == "true"
-    if is_allowed or not is_read or invoker.value("hasRole") == "true" or not target.service:
+    if not target.service or not _policy_omits(invoker, target):
         return None
     is_function = target.kind == "lambda_function"
-    signature = _NOT_INVOKED if is_function else _NOT_INVOKED.updated({"command": _QUEUE_POLICY})
-    failing = next(filter(None, (account.rise(invoker, name) for name in _FAILING)), None)
-    idle = account.stop(target, "Invocations" if is_function else "NumberOfMessagesSent")
-    signs = [each for each in (failing, idle) if each]
-    since = min((each.at or account.onset for each in signs), default=account.onset)
-    blamed = blamed_for(signature, [target], since, account)
-    if not signs or not (blamed or (failing and idle and not account.rise(target, "Throttles"))):
+    failures = _rising_failures(invoker, account)
+    idleness = account.stop(target, "Invocations" if is_function else "NumberOfMessagesSent")
+    signs = [sign for sign in (failures, idleness) if sign]
+    if not signs:
         return None
-    alias = next((f":{name.partition('.')[0]}" for name in target.settings if name.endswith(".FunctionVersion")), "")
-    state, api = account.state, invoker.value("apiId")
-    values = {"invoker": invoker.service or invoker.name, "verb": "invoke" if is_function else "send to"}
-    values |= {"principal": principal, "function": target.name + alias, "statement": f"allow-{_INVOKERS[invoker.kind]}"}
-    values["source"] = (
-        f"arn:{invoker.id.split(':')[1]}:execute-api:{state.region}:{state.account}:{api}/*" if api else invoker.id
-    )
-    why = f"the resource policy of the {target.label} does not allow {principal}"
-    reason = f"{why}, since {blamed.clause}" if blamed else why
+
+    signature = _NOT_INVOKED if is_function else _NOT_INVOKED.updated({"command": _QUEUE_POLICY})
+    since = account.start_of(signs)
+    blamed = blamed_for(signature, [target], since, account)
+    metrics_suffice = failures and idleness and not account.rise(target, "Throttles")
+    if not blamed and not metrics_suffice:
+        return None
     return finding_of(
         signature,
         target,
@@ -174,6 +244,42 @@ def _of_resource_policy(invoker: Resource, target: Resource, account: Account) -
         since=since,
         signs=signs,
         blamed=blamed,
-        values=values,
-        reason=reason,
+        values=_placeholders_of_invocation(invoker, target, account),
+        reason=_reason(f"the resource policy of the {target.label} does not allow {_principal(invoker)}", blamed),
     )
+
+
+def _principal(invoker: Resource) -> str:
+    return f"{_INVOKERS[invoker.kind]}.amazonaws.com"
+
+
+def _policy_omits(invoker: Resource, target: Resource) -> bool:
+    """Return whether an invoker depends on the target's resource policy, and that policy is known not to allow it."""
+    is_policy_known = target.is_current and not target.is_missing and target.value("hasPolicy") == "true"
+    if not is_policy_known or invoker.value("hasRole") == "true":
+        return False
+    principals = {_principal(invoker), "*"}
+    return not any(grant.allows and not principals.isdisjoint(grant.principals) for grant in target.grants)
+
+
+def _rising_failures(invoker: Resource, account: Account) -> Clue | None:
+    for metric in _FAILURE_METRICS:
+        if rise := account.rise(invoker, metric):
+            return rise
+    return None
+
+
+def _placeholders_of_invocation(invoker: Resource, target: Resource, account: Account) -> dict[str, str]:
+    aliases = [name.partition(".")[0] for name in target.settings if name.endswith(".FunctionVersion")]
+    source_arn = invoker.id
+    if api := invoker.value("apiId"):
+        partition = invoker.id.split(":")[1]
+        source_arn = f"arn:{partition}:execute-api:{account.state.region}:{account.state.account}:{api}/*"
+    return {
+        "invoker": invoker.service or invoker.name,
+        "verb": "invoke" if target.kind == "lambda_function" else "send to",
+        "principal": _principal(invoker),
+        "function": f"{target.name}:{aliases[0]}" if aliases else target.name,
+        "statement": f"allow-{_INVOKERS[invoker.kind]}",
+        "source": source_arn,
+    }

@@ -5,22 +5,33 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from ....domain.account import Resource
+from ....domain.account import ApiCall, Resource
 from ....domain.api_calls import HEALTH
+from ....domain.base import ServiceName
+from ....domain.telemetry import Change
 from ...clues import Clue
 from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
 from ...meaning.errors import parse_error
 from ...meaning.observation_kinds import CONNECTING
 from ...words import quoted
-from ..blame import RECENT_SECONDS, Blamed, blamed_for
+from ..blame import Blamed, blamed_for
 from ..explaining import finding_of
-from ..matching import ANY_ERROR, blamed_service, matches
+from ..logged_errors import ANY_ERROR, DETAIL, LoggedError
+from ..matching import blamed_service, matches
 from ..signatures import Signature, signatures
-from ..view import DETAIL, LAG_SECONDS, Account
+from ..timing import LAG_SECONDS
+from ..view import Account
+
+_MAX_OUTAGE_CHARACTERS = 240
+"""How much of the description of an AWS Health event is quoted. The rest is usually a log of updates."""
+_MAX_STALE_DELAY_SECONDS = 3600
+"""If it is unknown when a service read a secret, a change of the secret is blamed for failed logins for this long."""
+_TEN_MINUTES_PREFIX = len("2024-01-01T12:0")
+"""Two ISO times that agree in this many characters are in the same ten minutes, and count as one event."""
 
 _OUTAGE = Signature(
     fault="dependency_failure",
-    what="AWS reports an outage of {api} in {region}, which {service} needs: {said}",
+    what="AWS reports an outage of {api} in {region}, which {service} needs: {report}",
     fix="Follow the event in the AWS Health Dashboard. Nothing in this account can fix it, so fail over if you can.",
     command="aws health describe-event-details --event-arns {event} --region us-east-1",
 )
@@ -38,6 +49,13 @@ _STALE = Signature(
     fix="Restart {service}, so that it reads the new value.",
     calls=re.compile("PutSecretValue|RotateSecret|UpdateSecret|PutParameter"),
 )
+_STALE_IN_ECS = _STALE.updated(
+    {
+        "cures": ("restart",),
+        "command": "aws ecs update-service --cluster {cluster} --service {user} --force-new-deployment",
+    }
+)
+_STALE_ELSEWHERE = _STALE.updated({"fix": "Make {service} read the secret again, for example by deploying it."})
 _REFUSED_LOGIN = re.compile(
     r"authentication failed|Access denied for user|WRONGPASS|NOAUTH|Login failed|\b401\b|Unauthorized"
     r"|invalid (?:password|credentials|api.?key|token)",
@@ -65,9 +83,9 @@ def bad_state(account: Account) -> Iterator[Finding]:
     for resource in account.state.resources:
         # The network check reports a missing gateway, together with the route that leads to it.
         if resource.is_missing and resource.kind != "nat_gateway":
-            yield from _missing(resource, account)
+            yield from _references_to_missing(resource, account)
     for secret in account.current("secret", "parameter"):
-        yield from _stale(secret, account)
+        yield from _stale_secrets(secret, account)
 
 
 def reached_limit(account: Account) -> Iterator[Finding]:
@@ -79,95 +97,183 @@ def reached_limit(account: Account) -> Iterator[Finding]:
 
 def _outages(account: Account) -> Iterator[Finding]:
     """Yield the open AWS Health issues that concern a failing resource."""
-    latest = {each.reference: each for each in sorted(account.changes, key=lambda c: c.at) if each.author == HEALTH}
-    for change, call in ((each, each.call) for each in latest.values() if each.call and each.call.mentions):
-        facts, api = {each.setting: each.after for each in call.edits}, call.mentions[0]
-        if (facts.get("category"), facts.get("status")) != ("issue", "open"):
+    updates = sorted((change for change in account.changes if change.author == HEALTH), key=lambda change: change.at)
+    latest_updates = {update.reference: update for update in updates}
+    for event in latest_updates.values():
+        if event.call and event.call.mentions and _is_open_issue(event.call, account.state.region):
+            yield from _resources_in_outage(event, event.call, account)
+
+
+def _is_open_issue(call: ApiCall, region: str) -> bool:
+    fields = {edit.setting: edit.after for edit in call.edits}
+    is_in_region = fields.get("region") in (region, "global", "")
+    return fields.get("category") == "issue" and fields.get("status") == "open" and is_in_region
+
+
+def _resources_in_outage(event: Change, call: ApiCall, account: Account) -> Iterator[Finding]:
+    api = call.mentions[0]
+    values = {
+        "api": api,
+        "region": account.state.region,
+        "report": f"{call.name}, {quoted(event.detail, _MAX_OUTAGE_CHARACTERS)}",
+        "event": event.reference,
+    }
+    for resource in account.state.resources:
+        if not resource.service or f":{api}:" not in resource.id:
             continue
-        if facts.get("region") not in (account.state.region, "global", ""):
+        signs = _server_errors(resource, account)
+        if not signs and resource.service not in account.abnormal:
             continue
-        for resource in (each for each in account.state.resources if f":{api}:" in each.id and each.service):
-            logged = account.logged([*account.state.users(resource), *account.callers(resource)], _SERVER_ERROR)
-            signs = [each for each in (logged.clue if logged else None, account.rise(resource, "SystemErrors")) if each]
-            if resource.service and (signs or resource.service in account.abnormal):
-                said = f"{call.name}, {quoted(change.detail, 240)}"
-                values = {"api": api, "region": account.state.region, "said": said, "event": change.reference}
-                since = min((each.at or account.onset for each in signs), default=account.onset)
-                found = finding_of(
-                    _OUTAGE, resource, resource.service, account,
-                    since=since, signs=signs, certainty=PROVEN if signs else POSSIBLE, values=values,
-                )  # fmt: skip
-                yield replace(found, shared=change.reference)
+        finding = finding_of(
+            _OUTAGE,
+            resource,
+            resource.service,
+            account,
+            since=account.start_of(signs),
+            signs=signs,
+            certainty=PROVEN if signs else POSSIBLE,
+            values=values,
+        )
+        yield replace(finding, shared=event.reference)
 
 
-def _missing(resource: Resource, account: Account) -> Iterator[Finding]:
-    state = account.state
-    for user in state.referring(resource, "calls", "uses", "consumes", "dead_letters", "delivers"):
-        if not user.is_current or user.is_missing or not (service := blamed_service(user, None, account)):
+def _server_errors(resource: Resource, account: Account) -> list[Clue]:
+    """Return the log lines and metrics which show that AWS fails to serve the requests to a resource."""
+    signs = []
+    if error := account.logged_error([*account.state.users(resource), *account.callers(resource)], _SERVER_ERROR):
+        signs.append(error.clue)
+    if rise := account.rise(resource, "SystemErrors"):
+        signs.append(rise)
+    return signs
+
+
+def _references_to_missing(resource: Resource, account: Account) -> Iterator[Finding]:
+    """Yield a finding for each resource that still refers to one that does not exist."""
+    for user in account.state.referring(resource, "calls", "uses", "consumes", "dead_letters", "delivers"):
+        if not user.is_current or user.is_missing:
             continue
-        through = next(link.through for link in user.links if link.to == resource.id)
-        logged = account.logged([service], _NOT_FOUND)
-        said = [each for each in user.reports if resource.name in each.text]
-        since = logged.since if logged else account.onset
-        changed = _MISSING.updated({"settings": re.compile(re.escape(through)) if through else None})
-        blamed = blamed_for(changed, [resource, user], since, account)
-        is_prompt = blamed is not None and since - blamed.change.at.timestamp() <= RECENT_SECONDS
-        certainty = PROVEN if said or (logged and blamed) else CERTAIN if logged or is_prompt else LATENT
-        if certainty <= LATENT and resource.kind == "table":
-            continue  # the variable may hold the name of a table in an SQL database
-        values = {"through": f" in {through}" if through and through != "source" else ""}
-        found = finding_of(
-            _MISSING, resource, service, account,
-            since=since, signs=[logged.clue] if logged else (), blamed=blamed, certainty=certainty, values=values,
-        )  # fmt: skip
-        yield replace(found, shared=resource.id)
+        service = blamed_service(user, None, account)
+        if service and (finding := _broken_reference(user, resource, service, account)):
+            yield finding
 
 
-def _stale(secret: Resource, account: Account) -> Iterator[Finding]:
+def _broken_reference(user: Resource, missing: Resource, service: ServiceName, account: Account) -> Finding | None:
+    setting = next(link.through for link in user.links if link.to == missing.id)
+    error = account.logged_error([service], _NOT_FOUND)
+    since = error.since if error else account.onset
+    signature = _MISSING.updated({"settings": re.compile(re.escape(setting)) if setting else None})
+    blamed = blamed_for(signature, [missing, user], since, account)
+    is_reported = any(missing.name in report.text for report in user.reports)
+    certainty = _certainty_of_reference(error, blamed, since, is_reported=is_reported)
+    if certainty <= LATENT and missing.kind == "table":
+        return None  # the variable may hold the name of a table in an SQL database
+    finding = finding_of(
+        _MISSING,
+        missing,
+        service,
+        account,
+        since=since,
+        signs=[error.clue] if error else (),
+        blamed=blamed,
+        certainty=certainty,
+        values={"through": f" in {setting}" if setting and setting != "source" else ""},
+    )
+    return replace(finding, shared=missing.id)
+
+
+def _certainty_of_reference(
+    error: LoggedError | None, blamed: Blamed | None, since: float, *, is_reported: bool
+) -> float:
+    if is_reported or (error and blamed):
+        return PROVEN
+    if error or (blamed and blamed.is_recent_at(since)):
+        return CERTAIN
+    return LATENT
+
+
+def _stale_secrets(secret: Resource, account: Account) -> Iterator[Finding]:
     """Yield a finding for each service whose logins began to fail after a secret that it read at its start changed."""
     for user in account.state.using(secret):
-        if not user.service or not (logged := account.logged([user.service], _REFUSED_LOGIN)):
+        error = account.logged_error([user.service], _REFUSED_LOGIN) if user.service else None
+        if error is None:
             continue
-        blamed = blamed_for(_STALE, [secret], logged.since, account)
-        times = [datetime.fromisoformat(at) for name, at in secret.status.items() if name.startswith("Last")]
-        changed = max([*times, *([blamed.change.at] if blamed else ())], default=None)
-        started = user.value("oldestTask")
-        if changed is None or changed.timestamp() > logged.since + LAG_SECONDS:
+        blamed = blamed_for(_STALE, [secret], error.since, account)
+        changed_at = _last_change(secret, blamed)
+        if changed_at is None or not _uses_old_value(user, changed_at, error):
             continue
-        if datetime.fromisoformat(started) > changed if started else logged.since - changed.timestamp() > 3600:
-            continue
-        is_rotated = secret.value("LastRotatedDate")[:15] == changed.isoformat()[:15]
-        values = {"verb": "rotated" if is_rotated else "given a new value", "time": f"{changed:%H:%M}"}
-        values["tasks"] = ", which its tasks read when they started" if started else ""
-        signature = _STALE.updated({"fix": "Make {service} read the secret again, for example by deploying it."})
-        if user.kind == "ecs_service":
-            command = "aws ecs update-service --cluster {cluster} --service {user} --force-new-deployment"
-            signature = _STALE.updated({"cures": ("restart",), "command": command})
         yield finding_of(
-            signature, secret, user.service, account, since=logged.since, signs=[logged.clue], blamed=blamed,
-            values=values | {"user": user.name, "cluster": user.value("cluster")}, reason=logged.clue.what,
-        )  # fmt: skip
+            _STALE_IN_ECS if user.kind == "ecs_service" else _STALE_ELSEWHERE,
+            secret,
+            error.service,
+            account,
+            since=error.since,
+            signs=[error.clue],
+            blamed=blamed,
+            values=_placeholders_of_secret(secret, user, changed_at),
+            reason=error.clue.what,
+        )
+
+
+def _last_change(secret: Resource, blamed: Blamed | None) -> datetime | None:
+    times = [datetime.fromisoformat(at) for name, at in secret.status.items() if name.startswith("Last")]
+    if blamed:
+        times.append(blamed.change.at)
+    return max(times, default=None)
+
+
+def _uses_old_value(user: Resource, changed_at: datetime, error: LoggedError) -> bool:
+    """Return whether a secret changed before the failed logins, but after its user read it."""
+    if changed_at.timestamp() > error.since + LAG_SECONDS:
+        return False
+    if started_at := user.value("oldestTask"):
+        return datetime.fromisoformat(started_at) <= changed_at
+    return error.since - changed_at.timestamp() <= _MAX_STALE_DELAY_SECONDS
+
+
+def _placeholders_of_secret(secret: Resource, user: Resource, changed_at: datetime) -> dict[str, str]:
+    was_rotated = secret.value("LastRotatedDate")[:_TEN_MINUTES_PREFIX] == changed_at.isoformat()[:_TEN_MINUTES_PREFIX]
+    return {
+        "verb": "rotated" if was_rotated else "given a new value",
+        "time": f"{changed_at:%H:%M}",
+        "tasks": ", which its tasks read when they started" if user.value("oldestTask") else "",
+        "user": user.name,
+        "cluster": user.value("cluster"),
+    }
 
 
 def _dead_letters(queue: Resource, account: Account) -> Iterator[Finding]:
     """Yield a finding if a dead-letter queue fills up while the consumer of its source repeats an error of its own."""
-    state = account.state
-    sources = state.referring(queue, "dead_letters")
-    depth = [value for _, value in account.points(queue, "ApproximateNumberOfMessagesVisible")]
-    if not sources or not depth or (depth[-1] <= min(depth) and queue.service not in account.alerting):
+    sources = account.state.referring(queue, "dead_letters")
+    depths = [value for _, value in account.points(queue, "ApproximateNumberOfMessagesVisible")]
+    if not sources or not depths:
         return
-    mappings = (mapping for each in sources for mapping in state.referring(each, "consumes"))
-    consumers = [each.service for each in (*mappings, *sources) if each.service and each.service not in account.queues]
-    logged = account.logged(consumers or [name for each in sources for name in account.callers(each)], ANY_ERROR)
-    reason = parse_error(logged.text) if logged else None
-    if logged is None or (reason and not reason.is_vague and reason.kind in (*CONNECTING, "timed_out")):
+    is_filling = depths[-1] > min(depths) or queue.service in account.alerting
+    if not is_filling:
         return
-    resources = [each for each in state.resources if each.service == logged.service]
-    blamed: Blamed | None = blamed_for(_POISON, resources, logged.since, account)
-    signs = (
-        logged.clue,
-        Clue("metrics", f"The dead-letter queue {queue.name} holds {depth[-1]:.0f} messages.", DETAIL),
-    )
+    error = account.logged_error(_consumers(sources, account), ANY_ERROR)
+    if error is None or _is_about_dependency(error):
+        return
+    depth = Clue("metrics", f"The dead-letter queue {queue.name} holds {depths[-1]:.0f} messages.", DETAIL)
     yield finding_of(
-        _POISON, queue, logged.service, account, since=logged.since, signs=signs, blamed=blamed, certainty=PROBABLE
+        _POISON,
+        queue,
+        error.service,
+        account,
+        since=error.since,
+        signs=(error.clue, depth),
+        blamed=blamed_for(_POISON, account.resources_of([error.service]), error.since, account),
+        certainty=PROBABLE,
     )
+
+
+def _consumers(sources: list[Resource], account: Account) -> list[ServiceName]:
+    """Return the services that process the messages of some queues. If none is configured, any caller may."""
+    mappings = [mapping for source in sources for mapping in account.state.referring(source, "consumes")]
+    services = [each.service for each in (*mappings, *sources) if each.service and each.service not in account.queues]
+    return services or [caller for source in sources for caller in account.callers(source)]
+
+
+def _is_about_dependency(error: LoggedError) -> bool:
+    """Return whether an error says that a dependency did not answer, in which case the messages are not at fault."""
+    reason = parse_error(error.text)
+    return reason is not None and not reason.is_vague and reason.kind in (*CONNECTING, "timed_out")

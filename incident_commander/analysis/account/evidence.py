@@ -1,0 +1,205 @@
+"""Collects the reports, metrics and log lines which show that a resource matches a signature."""
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from ...domain.account import Report, Resource
+from ..clues import Clue
+from ..words import amount, quoted
+from .logged_errors import DETAIL, LoggedError
+from .signatures import Reach, Signature
+from .timing import CURRENT_SECONDS, LAG_SECONDS, LEAD_SECONDS, MAX_REPORT_AGE_SECONDS
+from .view import Account, Points
+
+MAX_QUOTE_CHARACTERS = 320
+"""The length of a quotation from AWS. Its reports often give the reason only after a long ARN."""
+_SERVICE_PREFIX = re.compile(r"^\(service [^)]*\) ")
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """What shows that a resource matches a signature.
+
+    Attributes:
+        report: What AWS reports about the resource. Its strength is below 1 if there are too few such reports.
+        impact: The log lines and metrics that show the defect's impact.
+        reached_limits: The metrics that have reached a limit.
+        limit_values: The values of the placeholders for the first of those limits.
+        since: When the defect began, in seconds since the epoch.
+        is_new: Whether the resource itself dates the defect to the time of the problem.
+    """
+
+    report: Clue | None
+    error: LoggedError | None
+    impact: list[Clue]
+    reached_limits: list[Clue]
+    limit_values: dict[str, str]
+    since: float
+    is_new: bool
+
+
+@dataclass(frozen=True, slots=True)
+class _ReachedLimit:
+    clue: Clue
+    placeholders: dict[str, str]
+
+
+def evidence_for(signature: Signature, resource: Resource, part: str, account: Account) -> Evidence | None:
+    """Return what shows a defect, or None if the resource does not meet the signature's conditions."""
+    if not all(pattern.fullmatch(account.value(resource, name, part)) for name, pattern in signature.when.items()):
+        return None
+    limits = _reached_limits(signature, resource, part, account)
+    if limits is None:
+        return None
+    report = _latest_report(signature, resource, account)
+    if signature.says and not report:
+        return None
+
+    error = _logged_error(signature, resource, account)
+    impact = _changed_metrics(signature, resource, part, account)
+    if error:
+        impact.insert(0, error.clue)
+    limit_clues = [limit.clue for limit in limits]
+
+    times = [clue.at for clue in (*impact, report, *limit_clues) if clue and clue.at is not None]
+    stated_start = _stated_start(signature, resource, account)
+    if stated_start is not None:
+        times.append(stated_start)
+    return Evidence(
+        report=report,
+        error=error,
+        impact=impact,
+        reached_limits=limit_clues,
+        limit_values=limits[0].placeholders if limits else {},
+        since=_start_of_defect(times, account),
+        is_new=stated_start is not None,
+    )
+
+
+def _start_of_defect(times: Sequence[float], account: Account) -> float:
+    """Return the first sign around the time of the problem, or else the first sign of all."""
+    recent_times = [at for at in times if at >= account.onset - LEAD_SECONDS]
+    return min(recent_times or times, default=account.onset)
+
+
+def _stated_start(signature: Signature, resource: Resource, account: Account) -> float | None:
+    """Return when the defect began according to a field of the resource, if that is recent."""
+    if not signature.dated:
+        return None
+    try:
+        at = datetime.fromisoformat(account.value(resource, signature.dated)).timestamp()
+    except ValueError:
+        return None
+    return at if account.onset - LEAD_SECONDS <= at <= account.now else None
+
+
+def _changed_metrics(signature: Signature, resource: Resource, part: str, account: Account) -> list[Clue]:
+    must_be_new = signature.is_bare or account.began is not None
+    clues = [account.rise(resource, name, part, must_be_new=must_be_new) for name in signature.rises]
+    clues += [account.stop(resource, name, part) for name in signature.stops]
+    return [clue for clue in clues if clue]
+
+
+def _logged_error(signature: Signature, resource: Resource, account: Account) -> LoggedError | None:
+    if signature.logs is None:
+        return None
+    if signature.logged_by == "direct callers":
+        callers = account.state.referring(resource, "calls")
+        return account.logged_error([caller.service for caller in callers if caller.service], signature.logs)
+    if signature.logged_by == "callers" and (error := account.logged_error(account.callers(resource), signature.logs)):
+        return error
+    return account.logged_error(account.state.users(resource), signature.logs)
+
+
+def _latest_report(signature: Signature, resource: Resource, account: Account) -> Clue | None:
+    """Return AWS's latest report that matches. Its strength is below 1 if there are too few of them."""
+    if signature.says is None:
+        return None
+    reports = [report for report in resource.reports if signature.says.search(report.text)]
+    times = sorted(report.at.timestamp() for report in reports if report.at)
+    has_ended = bool(times) and times[-1] < account.onset - MAX_REPORT_AGE_SECONDS
+    if not reports or has_ended:
+        return None
+
+    def relevance(report: Report) -> tuple[bool, datetime]:
+        is_preferred = report.at is None or "exited" in report.text  # the present state, or why a container ended
+        return is_preferred, report.at or account.state.at
+
+    text = _SERVICE_PREFIX.sub("", max(reports, key=relevance).text)
+    strength = min(1.0, len(reports) / signature.min_reports)
+    return Clue("account", quoted(text, MAX_QUOTE_CHARACTERS), strength, _start_of_reports(times, account))
+
+
+def _start_of_reports(times: Sequence[float], account: Account) -> float | None:
+    """Return when a series of reports began. One failure long before the problem does not make it an old problem."""
+    recent_times = [at for at in times if at >= account.onset - LEAD_SECONDS]
+    are_mostly_old = len(times) > 2 * len(recent_times)
+    if are_mostly_old:
+        return times[0]
+    return recent_times[0] if recent_times else None
+
+
+def _reached_limits(
+    signature: Signature, resource: Resource, part: str, account: Account
+) -> list[_ReachedLimit] | None:
+    """Return the limits of a signature, or None unless the resource has reached all of them."""
+    limits = []
+    for reach in signature.reaches:
+        limit = _reached_limit(reach, resource, part, account)
+        if limit is None:
+            return None
+        limits.append(limit)
+    return limits
+
+
+def _reached_limit(reach: Reach, resource: Resource, part: str, account: Account) -> _ReachedLimit | None:
+    """Return a limit if most of the current values have reached it."""
+    limit = _limit(reach, resource, part, account)
+    if limit is None:
+        return None
+    points = _usage(reach, resource, part, account)
+    current_values = account.current_values(points)
+    reached_count = sum(reach.is_reached(value, limit) for value in current_values)
+    if reached_count <= len(current_values) / 2:
+        return None
+
+    worst = min(current_values) if reach.below else max(current_values)
+    what = f"{reach.used} of {part or resource.service or resource.name} is {amount(current_values[-1], '')}."
+    return _ReachedLimit(
+        clue=Clue("metrics", what, DETAIL, _reached_at(reach, limit, points, account)),
+        placeholders={"used": amount(worst * reach.times, ""), "limit": amount(limit, ""), "setting": str(reach.limit)},
+    )
+
+
+def _limit(reach: Reach, resource: Resource, part: str, account: Account) -> float | None:
+    """Return the value of a limit, or None if it is unknown or is not set."""
+    if isinstance(reach.limit, float):
+        return reach.limit
+    limit = _number(account.value(resource, reach.limit, part))
+    is_unlimited = limit is not None and limit <= 0 and not reach.below
+    return None if is_unlimited else limit
+
+
+def _usage(reach: Reach, resource: Resource, part: str, account: Account) -> Points:
+    """Return the metric that is compared with a limit. A status field counts as a metric with one value."""
+    if points := account.points(resource, reach.used, part):
+        return points
+    status = _number(account.value(resource, reach.used, part))
+    return [] if status is None else [(account.now, status)]
+
+
+def _reached_at(reach: Reach, limit: float, points: Points, account: Account) -> float | None:
+    """Return since when a metric has been at its limit, or None if only the latest reading shows it."""
+    earlier_points = [(at, value) for at, value in points if at < account.now - CURRENT_SECONDS]
+    last_healthy = max((at for at, value in earlier_points if not reach.is_reached(value, limit)), default=0.0)
+    since = next(at for at, value in points if at > last_healthy and reach.is_reached(value, limit))
+    return since if since < account.now - LAG_SECONDS else None
+
+
+def _number(text: str) -> float | None:
+    try:
+        return float(text)
+    except ValueError:
+        return None

@@ -1,0 +1,103 @@
+"""Finds the errors that the services of an AWS account have begun to log, or log much more often than before."""
+
+import re
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import LogRecord
+from ..clues import Clue
+from ..meaning.errors import excerpt_of
+from ..words import quoted
+from .timing import BASELINE_SECONDS, LAG_SECONDS, LEAD_SECONDS
+
+DETAIL = 0.08
+"""The strength of a clue that shows the impact of a defect. It is small, because the defect carries the weight."""
+MIN_RISE_FACTOR = 3.0
+"""How many times its baseline a count must be, so that ordinary variation is not mistaken for a rise."""
+ANY_ERROR = re.compile(r"\w*(?:Error|Exception)\b|(?i:fatal|panic|failed|error)")
+_MIN_NEW_LINES = 2
+"""The number of lines that a new error needs, because a single line may be a coincidence."""
+_MIN_ROUTINE_LINES = 5
+"""The number of extra lines that an error needs if it also occurs in the baseline, where it comes in bursts."""
+_MAX_COMPARED_CHARACTERS = 400
+"""Lines that begin alike are the same error. Their ends often hold a payload or a stack trace that differs."""
+_ID_OR_TIME_FIELD = re.compile(r"(?i)id$|time")
+_NUMBERS = re.compile(r"[0-9a-f]{8,}|\d+")
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class FrequentError:
+    """An error that has become frequent. `text` is its latest line, and the times are seconds since the epoch."""
+
+    count: int
+    service: ServiceName
+    since: float
+    until: float
+    text: str
+
+    def with_match(self, match: re.Match[str]) -> "LoggedError":
+        """Return the error together with the part of its text that a check has recognised."""
+        return LoggedError(
+            count=self.count, service=self.service, since=self.since, until=self.until, text=self.text, match=match
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class LoggedError(FrequentError):
+    """A frequent error that matches the pattern of a check."""
+
+    match: re.Match[str]
+
+    @property
+    def clue(self) -> Clue:
+        """The error as a clue, which quotes the line with the match."""
+        line_start = self.text.rfind("\n", 0, self.match.start()) + 1
+        line = self.text[line_start:].partition("\n")[0]
+        excerpt = excerpt_of(line, self.match.start() - line_start)
+        return Clue("logs", f"{self.service} logs {quoted(excerpt)}.", DETAIL, self.since)
+
+
+def frequent_errors(logs: Iterable[LogRecord], onset: float, *, has_alert: bool) -> list[FrequentError]:
+    """Return each kind of line that has become frequent around the onset of a problem, the most frequent first."""
+    times_by_kind: dict[tuple[ServiceName, str], list[float]] = {}
+    latest_text: dict[tuple[ServiceName, str], str] = {}
+    for record in logs:
+        text = _text_of(record)
+        kind = record.service, _NUMBERS.sub("#", text[:_MAX_COMPARED_CHARACTERS])
+        times_by_kind.setdefault(kind, []).append(record.at.timestamp())
+        latest_text[kind] = text
+
+    errors = []
+    for kind, times in times_by_kind.items():
+        service, _ = kind
+        if error := _if_frequent(service, latest_text[kind], times, onset, has_alert=has_alert):
+            errors.append(error)
+    return sorted(errors, reverse=True)
+
+
+def _text_of(record: LogRecord) -> str:
+    """Return a record with each field on a line of its own, so that a quotation has only the field that matters."""
+    fields = (value for name, value in record.attributes if not _ID_OR_TIME_FIELD.search(name))
+    return "\n".join((record.message, *fields))
+
+
+def _if_frequent(
+    service: ServiceName, text: str, times: Sequence[float], onset: float, *, has_alert: bool
+) -> FrequentError | None:
+    """Return an error if it continued until the onset, and far exceeds its baseline."""
+    until = max(times)
+    if until < onset - LAG_SECONDS:
+        return None
+
+    baseline_end = onset - LEAD_SECONDS
+    baseline_count = sum(baseline_end - BASELINE_SECONDS <= at < baseline_end for at in times)
+    later_times = [at for at in times if at >= baseline_end]
+    since = onset if baseline_count else min(later_times, default=onset)
+    count = sum(at >= since - LAG_SECONDS for at in later_times)
+
+    expected_count = baseline_count / BASELINE_SECONDS * (until - since + LAG_SECONDS) if has_alert else 0.0
+    min_lines = _MIN_ROUTINE_LINES if baseline_count else _MIN_NEW_LINES
+    if count < min_lines + MIN_RISE_FACTOR * expected_count:
+        return None
+    return FrequentError(count=count, service=service, since=since, until=until, text=text)
