@@ -26,14 +26,22 @@ _SOURCE_NAMES = tuple(_SOURCE)
 _ADDRESS = re.compile(
     r"(?<![\d.])\d{1,3}(?:\.\d{1,3}){3}(?![\d.])|(?<![\w:])[0-9a-fA-F]{1,4}(?::[0-9a-fA-F]{0,4}){2,7}"
 )
-_OWN_NETWORKS = tuple(
+_PRIVATE_NETWORKS = tuple(
     ipaddress.ip_network(network)
     for network in (
-        "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "fc00::/7",
-        "fe80::/10", "::1/128",
+        "10.0.0.0/8",
+        "172.16.0.0/12",
+        "192.168.0.0/16",
+        "100.64.0.0/10",
+        "127.0.0.0/8",
+        "169.254.0.0/16",
+        "fc00::/7",
+        "fe80::/10",
+        "::1/128",
     )
-)  # fmt: skip
-_PREFIX = {4: 24, 6: 48}
+)
+_PREFIX_BITS = {4: 24, 6: 48}
+"""The size of the network that counts as one source, for each IP version. A client moves within such a network."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +62,7 @@ class AuditLine:
             address = ipaddress.ip_address(self.source)
         except ValueError:
             return ""
-        return str(ipaddress.ip_network((address, _PREFIX[address.version]), strict=False))
+        return str(ipaddress.ip_network((address, _PREFIX_BITS[address.version]), strict=False))
 
     @property
     def outside(self) -> bool:
@@ -63,35 +71,35 @@ class AuditLine:
             address = ipaddress.ip_address(self.source)
         except ValueError:
             return False
-        return not any(address in network for network in _OWN_NETWORKS)
+        return not any(address in network for network in _PRIVATE_NETWORKS)
 
 
-def strange_calls(observations: Observations) -> tuple[AuditLine, ...]:
+def strange_calls(telemetry: Observations) -> tuple[AuditLine, ...]:
     """Return external calls from networks that the same identity did not use in the first half of the window."""
-    outside = [line for line in audit_lines(observations.logs) if line.outside]
-    half = observations.window.start.timestamp() + observations.window.seconds / 2
-    usual = {(line.identity, line.network) for line in outside if line.at < half}
-    return tuple(line for line in outside if (line.identity, line.network) not in usual)
+    outside = [line for line in audit_lines(telemetry.logs) if line.outside]
+    midpoint = telemetry.window.start.timestamp() + telemetry.window.seconds / 2
+    usual_sources = {(line.identity, line.network) for line in outside if line.at < midpoint}
+    return tuple(line for line in outside if (line.identity, line.network) not in usual_sources)
 
 
 def audit_lines(logs: tuple[LogRecord, ...]) -> Iterator[AuditLine]:
     """Yield every log line that contains an identity, a source and a call."""
     for record in filter(_may_be_audit_line, logs):
-        fields: dict[str, str] = {}
-        pairs = [(quoted or bare, value) for quoted, bare, value in _PAIR.findall(record.message)]
-        for key, value in (*pairs, *record.attributes):
-            fields.setdefault(key.rsplit(".", 1)[-1].lower(), value)
-        identity, source, call = (_first(fields, names) for names in (_IDENTITY, _SOURCE, _CALL))
-        if identity and source and call:
-            told = f"{record.message} {_first(fields, _OUTCOME)}".lower()
-            yield AuditLine(
-                at=record.at.timestamp(),
-                where=record.service,
-                identity=identity,
-                source=_bare(source),
-                call=call,
-                denied=any(word in told for word in _DENIED),
-            )
+        fields = _fields_of(record)
+        identity = _first_value(fields, _IDENTITY)
+        source = _first_value(fields, _SOURCE)
+        call = _first_value(fields, _CALL)
+        if not (identity and source and call):
+            continue
+        outcome = f"{record.message} {_first_value(fields, _OUTCOME)}".lower()
+        yield AuditLine(
+            at=record.at.timestamp(),
+            where=record.service,
+            identity=identity,
+            source=_without_port(source),
+            call=call,
+            denied=any(word in outcome for word in _DENIED),
+        )
 
 
 def bare_names(identity: str) -> frozenset[str]:
@@ -101,6 +109,15 @@ def bare_names(identity: str) -> frozenset[str]:
     """
     parts = frozenset(re.split(r"[/:@]", identity))
     return frozenset(re.sub(r"^(svc|sa|role|app)[-_]|[-_](svc|sa|role|app)$", "", part) for part in parts)
+
+
+def _fields_of(record: LogRecord) -> dict[str, str]:
+    """Return the fields in a record's message and attributes, by the last part of their names in lower case."""
+    fields: dict[str, str] = {}
+    pairs = [(quoted_key or bare_key, value) for quoted_key, bare_key, value in _PAIR.findall(record.message)]
+    for key, value in (*pairs, *record.attributes):
+        fields.setdefault(key.rsplit(".", 1)[-1].lower(), value)
+    return fields
 
 
 def _may_be_audit_line(record: LogRecord) -> bool:
@@ -122,10 +139,10 @@ def _has_address(message: str) -> bool:
     return (message.count(".") >= 3 or message.count(":") >= 2) and _ADDRESS.search(message) is not None
 
 
-def _first(fields: dict[str, str], names: frozenset[str]) -> str:
+def _first_value(fields: dict[str, str], names: frozenset[str]) -> str:
     return next((value for key, value in fields.items() if key in names), "")
 
 
-def _bare(source: str) -> str:
+def _without_port(source: str) -> str:
     """Return an address without its port."""
     return source.rsplit(":", 1)[0] if source.count(":") == 1 else source

@@ -8,44 +8,57 @@ from ...domain.provenance import Provenance
 from ...domain.telemetry import DATABASE_FINDING, LogRecord, Observations
 from ...domain.texts.wording import full_stop
 
-_MOST_SHOWN = 8
+_MAX_FINDINGS = 8
+"""The number of findings that are added to one hypothesis. More would bury the evidence that has weight."""
 
 
 def with_database_findings(
-    hypotheses: Sequence[Hypothesis], observations: Observations, alerting: Collection[ServiceName]
+    hypotheses: Sequence[Hypothesis], telemetry: Observations, alerting: Collection[ServiceName]
 ) -> tuple[Hypothesis, ...]:
     """Attach the databases' self-reported findings to the hypotheses as evidence with zero weight.
 
     All findings of a suspected or alerting database are added. If a database is merely called by the suspected service,
     only its warnings are added.
     """
-    findings = [each for each in observations.logs if any(name == DATABASE_FINDING for name, _ in each.attributes)]
-    findings.sort(key=lambda r: (r.level != "WARN", (DATABASE_FINDING, "event") in r.attributes, -r.at.timestamp()))
-
-    def extended(hypothesis: Hypothesis) -> Hypothesis:
-        own = {hypothesis.service, *(alerting if hypothesis.rank == 1 else ())}
-        called = observations.topology.callees(hypothesis.service)
-        added = [
-            Evidence(
-                signal="logs",
-                what=text_of(each),
-                when=each.at,
-                service=each.service,
-                weight=0.0,
-                provenance=Provenance(
-                    kind=observations.provenance.kind, source=each.source or observations.provenance.source
-                ),
-            )
-            for each in findings
-            if each.service in own or (each.service in called and each.level == "WARN")
-            if not any(text_of(each) in known.what for known in hypothesis.evidence)
-        ]
-        return hypothesis.model_copy(update={"evidence": (*hypothesis.evidence, *added[:_MOST_SHOWN])})
-
-    return tuple(map(extended, hypotheses))
+    findings = sorted(filter(_is_finding, telemetry.logs), key=_display_order)
+    return tuple(_with_findings(hypothesis, findings, telemetry, alerting) for hypothesis in hypotheses)
 
 
 def text_of(record: LogRecord) -> str:
     """Format a database finding and its details as a sentence."""
     detail = dict(record.attributes).get("detail")
     return full_stop(f"{record.message}: {detail}" if detail else record.message)
+
+
+def _is_finding(record: LogRecord) -> bool:
+    return any(name == DATABASE_FINDING for name, _ in record.attributes)
+
+
+def _display_order(finding: LogRecord) -> tuple[bool, bool, float]:
+    """Sort warnings first, then measurements before events, and then the latest first."""
+    is_event = (DATABASE_FINDING, "event") in finding.attributes
+    return finding.level != "WARN", is_event, -finding.at.timestamp()
+
+
+def _with_findings(
+    hypothesis: Hypothesis, findings: Sequence[LogRecord], telemetry: Observations, alerting: Collection[ServiceName]
+) -> Hypothesis:
+    suspects = {hypothesis.service, *(alerting if hypothesis.rank == 1 else ())}
+    dependencies = telemetry.topology.callees(hypothesis.service)
+    added = []
+    for finding in findings:
+        is_relevant = finding.service in suspects or (finding.service in dependencies and finding.level == "WARN")
+        if is_relevant and not any(text_of(finding) in evidence.what for evidence in hypothesis.evidence):
+            added.append(_as_evidence(finding, telemetry.provenance))
+    return hypothesis.model_copy(update={"evidence": (*hypothesis.evidence, *added[:_MAX_FINDINGS])})
+
+
+def _as_evidence(finding: LogRecord, provenance: Provenance) -> Evidence:
+    return Evidence(
+        signal="logs",
+        what=text_of(finding),
+        when=finding.at,
+        service=finding.service,
+        weight=0.0,
+        provenance=Provenance(kind=provenance.kind, source=finding.source or provenance.source),
+    )

@@ -17,20 +17,28 @@ from ..call_graph import mentioned
 from ..words import quoted
 from .templates import Template, mine_templates
 
-_MAX_LENGTH = 400
+_MAX_CHARACTERS = 400
+"""The length at which a template and its example are cut, so that a payload does not fill a page."""
 _BAD_LEVELS = frozenset(("WARN", "ERROR", "FATAL"))
 _SEVERITY = {"DEBUG": -1.0, "INFO": 0.0, "WARN": 1.0, "ERROR": 2.0, "FATAL": 3.0}
 """The score that each log level adds to a template, in natural log-odds."""
-_LEAST_EVIDENCE = 2.0
-_MOST_EVIDENCE = 8.0
+_MIN_EVIDENCE = 2.0
+"""The log-likelihood ratio from which a template counts as rising. A rise is then about seven times likelier."""
+_MAX_EVIDENCE = 8.0
 """The maximum evidence that a template can get from its frequency.
 
 The evidence is capped because the most frequent template is rarely the root cause.
 """
-_NAMED = 0.5
-_MOST_NAMED = 4
-_NAMES_ANOTHER = -1.0
-_FIRST = 1.0
+_SCORE_PER_COMPLAINT = 0.5
+"""The score that a template gains for each other service whose errors name the template's service."""
+_MAX_COMPLAINTS = 4
+"""The number of such services that count, so that a service does not rank first only because it has many callers."""
+_NAMES_ANOTHER_SCORE = -1.0
+"""The score of a template that names another service, where the cause probably is."""
+_FIRST_ERROR_SCORE = 1.0
+"""The score of the first warning or error to appear, because a cause precedes its effects."""
+_SMOOTHING_LINES = 0.5
+"""What is added to each count of lines, so that a count of 0 has a finite logarithm."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +77,7 @@ class Pattern:
 def compared_patterns(
     records: tuple[LogRecord, ...], start: datetime, split: datetime, end: datetime
 ) -> tuple[Pattern, ...]:
-    """Return every template seen in [split, end), compared with [start, split), largest increase first."""
+    """Return every template that occurs in [split, end), compared with [start, split), largest increase first."""
     return _compared(_RecordsKey(records), start, split, end)
 
 
@@ -82,25 +90,25 @@ def rising_patterns(
     services log errors about the template's service, and whether the template was the first error to appear. A template
     that mentions another service ranks lower, because the cause is probably in that service.
     """
-    rising = [p for p in compared_patterns(records, start, split, end) if p.evidence >= _LEAST_EVIDENCE]
+    rising = [p for p in compared_patterns(records, start, split, end) if p.evidence >= _MIN_EVIDENCE]
     services = {p.service for p in rising}
-    first_trouble = min((p.first_seen for p in rising if p.bad), default=None)
+    first_error_at = min((p.first_seen for p in rising if p.bad), default=None)
     complaining: dict[ServiceName, set[ServiceName]] = {}
     for pattern in rising:
         if pattern.bad:
             for name in _others_named(pattern, services):
                 complaining.setdefault(name, set()).add(pattern.service)
 
-    def weight(pattern: Pattern) -> float:
-        return (
-            min(pattern.evidence, _MOST_EVIDENCE)
-            + _SEVERITY[pattern.level]
-            + _NAMED * min(len(complaining.get(pattern.service, ())), _MOST_NAMED)
-            + (_NAMES_ANOTHER if _others_named(pattern, services) else 0.0)
-            + (_FIRST if pattern.bad and pattern.first_seen == first_trouble else 0.0)
-        )
+    def relevance(pattern: Pattern) -> float:
+        score = min(pattern.evidence, _MAX_EVIDENCE) + _SEVERITY[pattern.level]
+        score += _SCORE_PER_COMPLAINT * min(len(complaining.get(pattern.service, ())), _MAX_COMPLAINTS)
+        if _others_named(pattern, services):
+            score += _NAMES_ANOTHER_SCORE
+        if pattern.bad and pattern.first_seen == first_error_at:
+            score += _FIRST_ERROR_SCORE
+        return score
 
-    return tuple(sorted(rising, key=lambda p: (-weight(p), p.first_seen, p.service, p.template)))
+    return tuple(sorted(rising, key=lambda p: (-relevance(p), p.first_seen, p.service, p.template)))
 
 
 def templates_of(records: tuple[LogRecord, ...]) -> tuple[Template, ...]:
@@ -126,18 +134,18 @@ class _RecordsKey:
 
 
 @lru_cache(maxsize=2)
-def _mined(reading: _RecordsKey) -> tuple[Template, ...]:
-    services = frozenset[str](record.service for record in reading.records)
-    return mine_templates((record.message for record in reading.records), constants=services)
+def _mined(key: _RecordsKey) -> tuple[Template, ...]:
+    services = frozenset[str](record.service for record in key.records)
+    return mine_templates((record.message for record in key.records), constants=services)
 
 
 @lru_cache(maxsize=4)
-def _compared(reading: _RecordsKey, start: datetime, split: datetime, end: datetime) -> tuple[Pattern, ...]:
+def _compared(key: _RecordsKey, start: datetime, split: datetime, end: datetime) -> tuple[Pattern, ...]:
     before_seconds = max((split - start).total_seconds(), 1.0)
     after_seconds = max((end - split).total_seconds(), 1.0)
     before: dict[tuple[ServiceName, Template], int] = {}
     after: dict[tuple[ServiceName, Template], list[LogRecord]] = {}
-    for record, template in zip(reading.records, _mined(reading), strict=True):
+    for record, template in zip(key.records, _mined(key), strict=True):
         if record.at < split:
             before[record.service, template] = before.get((record.service, template), 0) + 1
         else:
@@ -145,30 +153,33 @@ def _compared(reading: _RecordsKey, start: datetime, split: datetime, end: datet
     patterns: list[Pattern] = []
     for (service, template), records in after.items():
         first = min(records, key=lambda record: record.at)
-        seen = before.get((service, template), 0)
+        before_count = before.get((service, template), 0)
         patterns.append(
             Pattern(
                 service=service,
-                template=template.text[:_MAX_LENGTH],
-                example=first.message[:_MAX_LENGTH],
+                template=template.text[:_MAX_CHARACTERS],
+                example=first.message[:_MAX_CHARACTERS],
                 level=max((record.level for record in records), key=_SEVERITY.__getitem__),
-                before=seen,
+                before=before_count,
                 after=len(records),
                 first_seen=first.at,
-                evidence=_rise(seen, before_seconds, len(records), after_seconds),
+                evidence=_evidence_of_rise(before_count, before_seconds, len(records), after_seconds),
             )
         )
     return tuple(sorted(patterns, key=lambda p: (-p.evidence, p.first_seen, p.service, p.template)))
 
 
-def _rise(before: int, before_seconds: float, after: int, after_seconds: float) -> float:
-    """Return the log-likelihood ratio that the rate rose, or 0 if it did not.
-
-    Each line count is increased by 0.5 for smoothing.
-    """
-    a, b = before + 0.5, after + 0.5
-    expected_share = before_seconds / (before_seconds + after_seconds)
-    if b / after_seconds <= a / before_seconds:
+def _evidence_of_rise(before: int, before_seconds: float, after: int, after_seconds: float) -> float:
+    """Return the log-likelihood ratio that the rate of lines rose, or 0 if it did not."""
+    before_lines = before + _SMOOTHING_LINES
+    after_lines = after + _SMOOTHING_LINES
+    if after_lines / after_seconds <= before_lines / before_seconds:
         return 0.0
-    total = a + b
-    return a * math.log(a / (total * expected_share)) + b * math.log(b / (total * (1.0 - expected_share)))
+    # At a constant rate, the lines would be divided in the same way as the time.
+    total_lines = before_lines + after_lines
+    share_before = before_seconds / (before_seconds + after_seconds)
+    expected_before = total_lines * share_before
+    expected_after = total_lines * (1.0 - share_before)
+    return before_lines * math.log(before_lines / expected_before) + after_lines * math.log(
+        after_lines / expected_after
+    )

@@ -3,92 +3,123 @@
 from .scanning import JOINTS, VARIABLE, Form, is_mark
 from .words import MESSAGE_KEYS
 
-_LONGEST_GROUP = 8
-_SEPARATES = frozenset((",", '"', "'"))
+_MAX_ITEM_TOKENS = 8
+"""The maximum length of a repeated item of a list. Each further length costs another pass over the line."""
+_SEPARATORS = frozenset((",", '"', "'"))
 
 
 def condensed(tokens: Form) -> Form:
     """Normalise bracketed lists, repeated groups and adjacent variables, so that lists of any length match."""
-    return _without_repeats(_joined(_quotes_as_words(_lists_as_variables(tokens))))
+    tokens = _lists_as_variables(tokens)
+    tokens = _quotes_as_words(tokens)
+    tokens = _without_adjacent_variables(tokens)
+    return _without_repeats(tokens)
 
 
 def _lists_as_variables(tokens: Form) -> Form:
     """Replace lists such as `[a, b, c]`, `["a"]` and `[]` with `[<*>]`, and do the same for braces."""
     if "[" not in tokens and "{" not in tokens:
         return tokens
-    out: list[str] = []
+    output: list[str] = []
     opened = -1
     for token in tokens:
-        out.append(token)
+        output.append(token)
         if token in ("[", "{"):
-            opened = len(out)
+            opened = len(output)
         elif token in ("]", "}") and opened >= 0:
-            inside = out[opened:-1]
-            listed = not _SEPARATES.isdisjoint(inside) and all(t in _SEPARATES or not is_mark(t) for t in inside)
-            if listed or not inside:
-                out[opened:-1] = [VARIABLE]
+            if _is_list(output[opened:-1]):
+                output[opened:-1] = [VARIABLE]
             opened = -1
-    return tuple(out)
+    return tuple(output)
+
+
+def _is_list(content: list[str]) -> bool:
+    """Return whether the content of some brackets is empty, or has separators and no other punctuation."""
+    if not content:
+        return True
+    has_separators = not _SEPARATORS.isdisjoint(content)
+    return has_separators and all(token in _SEPARATORS or not is_mark(token) for token in content)
 
 
 def _quotes_as_words(tokens: Form) -> Form:
     """Join each quoted string into one token, so that strings of any length match. A quoted dash becomes a variable."""
     if '"' not in tokens and "'" not in tokens:
         return tokens
-    out: list[str] = []
+    output: list[str] = []
     opened: dict[str, int] = {}
     for token in tokens:
-        if token in ('"', "'"):
-            start = opened.pop(token, None)
-            if start is None:
-                opened[token] = len(out) + 1
-            elif out[start:] == ["-"]:
-                out[start:] = [VARIABLE]
-            elif _is_value(out[: start - 1]) and (token == '"' or not any(is_mark(t) for t in out[start:])):
-                out[start:] = [" ".join(out[start:])] if start < len(out) else []
-        out.append(token)
-    return tuple(out)
+        if token in opened:
+            _join_quoted(output, opened.pop(token), quote=token)
+        elif token in ('"', "'"):
+            opened[token] = len(output) + 1
+        output.append(token)
+    return tuple(output)
 
 
-def _is_value(before: list[str]) -> bool:
-    """Return whether the quoted text after these tokens is a value, rather than the message of a structured
-    log line.
-    """
+def _join_quoted(tokens: list[str], start: int, quote: str) -> None:
+    """Join the tokens from `start` onwards in place, if they are a quoted value."""
+    content = tokens[start:]
+    if content == ["-"]:
+        tokens[start:] = [VARIABLE]
+    elif content and _expects_quoted_value(tokens[: start - 1]):
+        may_be_apostrophes = quote == "'" and any(is_mark(token) for token in content)
+        if not may_be_apostrophes:
+            tokens[start:] = [" ".join(content)]
+
+
+def _expects_quoted_value(before: list[str]) -> bool:
+    """Return whether the quoted text after some tokens is a value, and not the message of a structured log line."""
     key = [token for token in before[-3:] if token != '"']
-    return bool(before) and not (len(key) > 1 and key[-1] in ("=", ":") and key[-2] in MESSAGE_KEYS)
+    is_message = len(key) > 1 and key[-1] in ("=", ":") and key[-2] in MESSAGE_KEYS
+    return bool(before) and not is_message
 
 
-def _joined(tokens: Form) -> Form:
-    out: list[str] = []
+def _without_adjacent_variables(tokens: Form) -> Form:
+    """Merge the variables that follow each other directly, or with only a joint between them."""
+    output: list[str] = []
     for token in tokens:
-        if token == VARIABLE and out:
-            if out[-1].endswith(VARIABLE):
+        if token == VARIABLE and output:
+            if output[-1].endswith(VARIABLE):
                 continue
-            if len(out) > 1 and out[-2] == VARIABLE and out[-1] in JOINTS:
-                out.pop()
+            if len(output) > 1 and output[-2] == VARIABLE and output[-1] in JOINTS:
+                output.pop()
                 continue
-        out.append(token)
-    return tuple(out)
+        output.append(token)
+    return tuple(output)
 
 
 def _without_repeats(tokens: Form) -> Form:
     """Remove repetitions of groups of up to eight tokens that contain a variable."""
-    varying = [i for i, token in enumerate(tokens) if VARIABLE in token]
-    periods = {later - i for n, i in enumerate(varying) for later in varying[n + 1 : n + 1 + _LONGEST_GROUP]}
-    out = list(tokens)
-    for size in sorted(period for period in periods if period <= _LONGEST_GROUP):
-        at = 0
-        while at + 2 * size <= len(out):
-            if out[at] == out[at + size]:
-                group = out[at : at + size]
-                if out[at + size : at + 2 * size] == group and _repeats(group):
-                    del out[at + size : at + 2 * size]
-                    continue
-            at += 1
-    return tuple(out)
+    output = list(tokens)
+    for size in _possible_item_sizes(tokens):
+        _remove_repeats(output, size)
+    return tuple(output)
 
 
-def _repeats(group: list[str]) -> bool:
+def _possible_item_sizes(tokens: Form) -> list[int]:
+    """Return the short distances between variables in ascending order. A repeated item has one of these lengths."""
+    positions = [i for i, token in enumerate(tokens) if VARIABLE in token]
+    distances = {
+        later - position
+        for n, position in enumerate(positions)
+        for later in positions[n + 1 : n + 1 + _MAX_ITEM_TOKENS]
+    }
+    return sorted(distance for distance in distances if distance <= _MAX_ITEM_TOKENS)
+
+
+def _remove_repeats(tokens: list[str], size: int) -> None:
+    """Remove, in place, each item of `size` tokens that repeats the item before it."""
+    at = 0
+    while at + 2 * size <= len(tokens):
+        if tokens[at] == tokens[at + size]:  # This is much faster than comparing the items, and rules out most.
+            item = tokens[at : at + size]
+            if tokens[at + size : at + 2 * size] == item and _may_be_item(item):
+                del tokens[at + size : at + 2 * size]
+                continue
+        at += 1
+
+
+def _may_be_item(group: list[str]) -> bool:
     """Return whether a group of tokens may be a list item.
 
     It must contain a variable, and any quotes must be balanced.
@@ -97,5 +128,5 @@ def _repeats(group: list[str]) -> bool:
         return False
     if '"' not in group and "'" not in group:
         return True
-    whole = group.count('"') % 2 == 0 and group.count("'") % 2 == 0
-    return whole and any(token != VARIABLE and not is_mark(token) for token in group)
+    has_balanced_quotes = group.count('"') % 2 == 0 and group.count("'") % 2 == 0
+    return has_balanced_quotes and any(token != VARIABLE and not is_mark(token) for token in group)

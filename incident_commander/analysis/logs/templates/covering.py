@@ -29,10 +29,12 @@ class Cover:
         The most specific template has the fewest variables, and may be the sequence itself.
         """
         for holes, forms in self._patterns.get(len(form), ()):
-            if not any(form[i] in self._constants or is_mark(form[i]) for i in holes):
-                blanked = list(form)
-                for i in holes:
-                    blanked[i] = VARIABLE
-                if tuple(blanked) in forms:
-                    return tuple(blanked)
+            if any(form[i] in self._constants or is_mark(form[i]) for i in holes):
+                continue
+            blanked = list(form)
+            for i in holes:
+                blanked[i] = VARIABLE
+            template = tuple(blanked)
+            if template in forms:
+                return template
         return None

@@ -10,6 +10,9 @@ from .covering import Cover
 from .scanning import VARIABLE, Form, Scanner
 from .varying import unify
 
+MAX_FORMS = 10_000
+"""The default for the number of distinct token sequences that are compared. It trades run time for fewer templates."""
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Template:
@@ -29,12 +32,14 @@ class Template:
         """Return whether a line matches the template, where `<*>` matches anything and whitespace is ignored."""
         first, *others = "".join(self.text.split()).split(VARIABLE)
         rest = "".join(line.split())
-        if not others or not rest.startswith(first):
-            return not others and rest == first
+        if not others:
+            return rest == first
+        if not rest.startswith(first):
+            return False
         rest = rest.removeprefix(first)
         for part in filter(None, others[:-1]):
-            _, found, rest = rest.partition(part)
-            if not found:
+            _, separator, rest = rest.partition(part)
+            if not separator:
                 return False
         return rest.endswith(others[-1])
 
@@ -79,7 +84,7 @@ class Mined(tuple[Template, ...]):
         return tuple(self)
 
 
-def mine_templates(lines: Iterable[str], constants: frozenset[str] = frozenset(), most_forms: int = 10_000) -> Mined:
+def mine_templates(lines: Iterable[str], constants: frozenset[str] = frozenset(), most_forms: int = MAX_FORMS) -> Mined:
     """Return the template of each line.
 
     The grouping does not depend on the order of the lines, unless the limit `most_forms` is exceeded.
@@ -101,22 +106,30 @@ def mine_templates(lines: Iterable[str], constants: frozenset[str] = frozenset()
             form = of_line[line] = scanner.tokens(line)
             examples.setdefault(form, line)
         forms.append(form)
-    templates: dict[Form, Template] = {}
-    of_form: dict[Form, Template] = {}
-    general = unify(itertools.islice(examples, most_forms), constants)
-    cover = Cover(general.values(), constants)
-    for form, line in examples.items():
-        now = general.get(form)
-        if now is None:
-            own = condensed(form)
-            now = cover.of(own) or own
-        if now not in templates:
-            templates[now] = Template(_spelled(now, line), now)
-        of_form[form] = templates[now]
+    of_form = _template_of_each_form(examples, constants, most_forms)
     return Mined(Templates(scanner, of_form, constants), (of_form[form] for form in forms))
 
 
-def _spelled(form: Form, line: str) -> str:
+def _template_of_each_form(
+    examples: dict[Form, str], constants: frozenset[str], max_forms: int
+) -> dict[Form, Template]:
+    """Return the template of each token sequence, given a line with that sequence."""
+    unified = unify(itertools.islice(examples, max_forms), constants)
+    cover = Cover(unified.values(), constants)
+    templates: dict[Form, Template] = {}
+    of_form: dict[Form, Template] = {}
+    for form, line in examples.items():
+        general = unified.get(form)
+        if general is None:  # The form is beyond the limit.
+            general = condensed(form)
+            general = cover.of(general) or general
+        if general not in templates:
+            templates[general] = Template(_text_of(general, line), general)
+        of_form[form] = templates[general]
+    return of_form
+
+
+def _text_of(form: Form, line: str) -> str:
     """Convert a token sequence to text, copying the spacing from an example line."""
     text = ""
     at = 0
@@ -125,14 +138,14 @@ def _spelled(form: Form, line: str) -> str:
             text += (" " if line[at : at + 1].isspace() else "") + token
             continue
         word = token.removesuffix(VARIABLE)
-        start = _find(word, line, at)
-        spaced = text and (line[start - 1].isspace() if start > 0 else not text.endswith(VARIABLE))
-        text += (" " if spaced else "") + token
+        start = _find_word(word, line, at)
+        follows_space = line[start - 1].isspace() if start > 0 else not text.endswith(VARIABLE)
+        text += f" {token}" if text and follows_space else token
         at = max(at, start + len(word))
     return text
 
 
-def _find(word: str, line: str, at: int) -> int:
+def _find_word(word: str, line: str, at: int) -> int:
     """Return the position of the next occurrence of `word` that is not inside another word, or -1 if there is none."""
     start = line.find(word, at)
     while start > 0 and word[:1].isalnum() and (line[start - 1].isalnum() or line[start - 1] == "_"):

@@ -1,14 +1,13 @@
-"""Finds variable values that are not exactly one token long, such as lists, titles, bracketed payloads and empty
-values.
-"""
+"""Finds the values that are not exactly one token long, such as lists, titles, payloads and empty values."""
 
 from collections.abc import Iterator
 
 from .scanning import VARIABLE, Form, is_mark
-from .words import MANY, MESSAGE_KEYS, expects_value, meaningful_words
+from .words import MESSAGE_KEYS, MIN_VALUES, expects_value, meaningful_words
 
 _CLOSING = {"(": ")", "[": "]", "{": "}", "“": "”"}
-_LEAST_CONTEXT = 2
+_LIST_JOINTS = frozenset(",:@")
+_MIN_CONTEXT_WORDS = 2
 """The minimum number of meaningful words that a template must keep."""
 
 
@@ -18,25 +17,34 @@ def merge_spans(forms: set[Form], constants: frozenset[str]) -> dict[Form, Form]
     A run of tokens counts as a value if the rest of the line also occurs with a variable in that position, or with many
     other runs of tokens.
     """
-    found: dict[Form, Form] = {}
-    contexts: dict[Form, set[Form]] = {}
     protected = constants | MESSAGE_KEYS
+    instances: dict[Form, set[Form]] = {}
     for form in forms:
-        for start, end in (*_bracketed(form), *_joined(form), *_titles(form)):
-            if form[start:end] != (VARIABLE,) and protected.isdisjoint(form[start:end]):
-                contexts.setdefault((*form[:start], VARIABLE, *form[end:]), set()).add(form)
-        for general in _without_a_host(form, protected):
-            if general in forms:
-                contexts.setdefault(general, set()).add(form)
-        for shorter in _with_an_empty_value(form):
-            if shorter in forms:
-                contexts.setdefault(form, set()).add(shorter)
-    supported = [general for general, group in contexts.items() if general in forms or len(group) >= MANY]
-    for general in sorted(supported, key=lambda general: (-len(contexts[general]), general)):
-        if general not in found and meaningful_words(general) >= _LEAST_CONTEXT:
-            for form in contexts[general]:
-                found.setdefault(form, general)
-    return found
+        for template, instance in _generalisations(form, forms, protected):
+            instances.setdefault(template, set()).add(instance)
+
+    supported = [template for template, group in instances.items() if template in forms or len(group) >= MIN_VALUES]
+    supported.sort(key=lambda template: (-len(instances[template]), template))
+    merges: dict[Form, Form] = {}
+    for template in supported:
+        if template not in merges and meaningful_words(template) >= _MIN_CONTEXT_WORDS:
+            for form in instances[template]:
+                merges.setdefault(form, template)
+    return merges
+
+
+def _generalisations(form: Form, forms: set[Form], protected: frozenset[str]) -> Iterator[tuple[Form, Form]]:
+    """Yield the pairs of a possible template and its instance, in which `form` is one or the other."""
+    for start, end in (*_bracketed(form), *_lists(form), *_titles(form)):
+        span = form[start:end]
+        if span != (VARIABLE,) and protected.isdisjoint(span):
+            yield (*form[:start], VARIABLE, *form[end:]), form
+    for template in _without_a_host(form, protected):
+        if template in forms:
+            yield template, form
+    for instance in _with_an_empty_value(form):
+        if instance in forms:
+            yield form, instance
 
 
 def _bracketed(form: Form) -> Iterator[tuple[int, int]]:
@@ -53,22 +61,41 @@ def _bracketed(form: Form) -> Iterator[tuple[int, int]]:
                 yield start - 1, i + 1
 
 
-def _joined(form: Form) -> Iterator[tuple[int, int]]:
-    """Yield the token ranges of words joined by one kind of punctuation, such as `a, b, c`, `cart:items:open` or
-    `ada@<*>`.
+def _lists(form: Form) -> Iterator[tuple[int, int]]:
+    """Yield the token ranges of joined words, such as `a, b, c`, `cart:items:open` or `ada@<*>`."""
+    for joint in _LIST_JOINTS.intersection(form):
+        yield from _lists_joined_by(joint, form)
+
+
+def _lists_joined_by(joint: str, form: Form) -> Iterator[tuple[int, int]]:
+    length = len(form)
+    start = 0
+    while start < length:
+        end = start + 1
+        while end + 1 < length and form[end] == joint and not is_mark(form[end + 1]):
+            end += 2
+        if end > start + 1:
+            first = _first_item(form, start, joint)
+            if _is_list(form[first:end], joint):
+                yield first, end
+        start = end
+
+
+def _first_item(form: Form, start: int, joint: str) -> int:
+    """Return where the items of some joined tokens begin. A key before a colon belongs to the message."""
+    is_key = joint == ":" and not expects_value(form[:start])
+    return start + 2 if is_key or is_mark(form[start]) else start
+
+
+def _is_list(tokens: Form, joint: str) -> bool:
+    """Return whether some joined tokens are one value.
+
+    Only two items may also be a value and a statement, as in `<*>: denied` or `<*>, retrying`.
     """
-    for joint in {",", ":", "@"}.intersection(form):
-        start = 0
-        while start < len(form):
-            end = start + 1
-            while end + 1 < len(form) and form[end] == joint and not is_mark(form[end + 1]):
-                end += 2
-            if is_mark(form[start]) or (joint == ":" and not expects_value(form[:start])):
-                start += 2  # A key belongs to the message.
-            # Two items may be a value and a statement: `<*>: denied`, `<*>, retrying`.
-            if end - start > 3 or (end - start == 3 and (joint == "@" or (joint == "," and VARIABLE in form[end - 1]))):
-                yield start, end
-            start = end
+    items = tokens[::2]
+    if len(items) != 2:
+        return len(items) > 2
+    return joint == "@" or (joint == "," and VARIABLE in items[-1])
 
 
 def _titles(form: Form) -> Iterator[tuple[int, int]]:
@@ -91,8 +118,8 @@ def _without_a_host(form: Form, protected: frozenset[str]) -> Iterator[Form]:
     position.
     """
     for i in range(len(form) - 2):
-        pair = form[i + 1] == ":" and form[i + 2] == VARIABLE and form[i] not in protected
-        if pair and (i + 3 < len(form) or expects_value(form[:i])):
+        is_pair = form[i + 1] == ":" and form[i + 2] == VARIABLE and form[i] not in protected
+        if is_pair and (i + 3 < len(form) or expects_value(form[:i])):
             yield form[:i] + form[i + 2 :]
 
 

@@ -5,7 +5,7 @@ import re
 from ...vocabulary import word_set
 from .scanning import VARIABLE, Form, is_mark
 
-MANY = 4
+MIN_VALUES = 4
 """The number of distinct words that must occur at a position for that position to count as a variable.
 
 A smaller number of words is treated as a fixed set of alternatives, such as ok, warning and critical.
@@ -30,9 +30,7 @@ def meaningful_words(tokens: Form) -> int:
 
 
 def expects_value(before: Form) -> bool:
-    """Return whether a value is expected next, because the tokens end with a key, a preposition, a bracket
-    or a quote.
-    """
+    """Return whether a value is expected next, because the tokens end with a key, a preposition or an opening mark."""
     return bool(before) and before[-1] in _BEFORE_VALUES and before[-2:] != (":", ":")
 
 
