@@ -1,7 +1,7 @@
 """Shows the weights that an installation has learned, and what a person said about the cause of an incident."""
 
 from ..agents.event_text.words import label_words
-from ..analysis.learning.local_weights import MOST_RULES
+from ..analysis.learning.local_weights import MAX_RULES
 from ..domain.base import Value
 from ..domain.labels import CauseLabel, LearnedWeight, LocalWeights
 from ..domain.record import IncidentRecord
@@ -95,7 +95,7 @@ def _summary(learned: LocalWeights) -> str:
     if not learned.weights:
         return f"The default weights are in use. Learning from {labelled} did not change them."
     changed = text.counted(len(learned.weights), "weight")
-    return f"Learning from {labelled} has changed {changed}. At most {MOST_RULES} weights can change."
+    return f"Learning from {labelled} has changed {changed}. At most {MAX_RULES} weights can change."
 
 
 def _weight(weight: LearnedWeight, labels: dict[str, LabelRow]) -> WeightRow:

@@ -18,14 +18,16 @@ from ..anomalies.deviations import clean
 from ..anomalies.screening import running_median
 from .crossing import Forecast, first_passages, forecast_of
 
-_MINUTE, _HOUR, _DAY = 60.0, 3600.0, 86400.0
-_GAP_STEPS = 3.0
+_MINUTE = 60.0
+_HOUR = 3600.0
+_DAY = 86400.0
+_MAX_SAMPLE_STEPS = 3.0
 """The maximum number of sampling intervals that one sample can represent. Any time beyond that counts as a gap."""
-_FEWEST_POINTS = 5
+_MIN_POINTS = 5
 """The minimum number of points needed for a forecast."""
 _PRESENT_POINTS = 5
 """The number of recent samples that define the current rate."""
-_OTHER_RATE = float(np.log(3.0))
+_MIN_RATE_CHANGE = float(np.log(3.0))
 """The threshold, in log(1 + rate), at which an earlier rate counts as different from the current rate."""
 _DRIFTS = np.exp(0.4 * np.array((-1.28, -0.52, 0.0, 0.52, 1.28)))
 """The factors that model how a rate drifts over hours and days.
@@ -33,6 +35,7 @@ _DRIFTS = np.exp(0.4 * np.array((-1.28, -0.52, 0.0, 0.52, 1.28)))
 They are the 0.1, 0.3, 0.5, 0.7 and 0.9 quantiles of a distribution that was fitted on simulated outages and slow burns.
 """
 _STEPS_AHEAD = 256
+"""The number of points in a forecast of one SLO period. The time of a crossing is interpolated between them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,43 +146,53 @@ def burn_rate(
     if times.size < 2:
         return None
     rates = np.clip(ratios, 0.0, 1.0) / (1.0 - objective.share)
-    usual = float(np.median(np.diff(times)))
-    held = np.concatenate(([usual], np.minimum(np.diff(times), _GAP_STEPS * usual)))
-    end = until if until is not None and until - times[-1] > _GAP_STEPS * usual else float(times[-1])
+    step_seconds = float(np.median(np.diff(times)))
+    durations = np.concatenate(([step_seconds], np.minimum(np.diff(times), _MAX_SAMPLE_STEPS * step_seconds)))
+    end = float(times[-1])
+    if until is not None and until - end > _MAX_SAMPLE_STEPS * step_seconds:  # the samples stopped arriving
+        end = until
 
     def mean_rate(seconds: float) -> float:
-        return float(np.clip(times - (end - seconds), 0.0, held) @ rates) / seconds
+        return float(np.clip(times - (end - seconds), 0.0, durations) @ rates) / seconds
 
     period = objective.period_seconds
-    pairs = (PairBurn(p, p.factor(objective), mean_rate(p.long_seconds), mean_rate(p.short_seconds)) for p in PAIRS)
-    inside = times > end - period
-    exhaustion = _exhaustion(times[inside], held[inside], rates[inside], end, period)
-    return BurnRate(end, tuple(pairs), mean_rate(period), exhaustion)
+    pairs = tuple(
+        PairBurn(pair, pair.factor(objective), long=mean_rate(pair.long_seconds), short=mean_rate(pair.short_seconds))
+        for pair in PAIRS
+    )
+    in_period = times > end - period
+    exhaustion = _exhaustion(times[in_period], durations[in_period], rates[in_period], end, period)
+    return BurnRate(at=end, pairs=pairs, spent=mean_rate(period), exhaustion=exhaustion)
 
 
-def _exhaustion(times: FloatArray, held: FloatArray, rates: FloatArray, end: float, period: float) -> Forecast | None:
+def _exhaustion(
+    times: FloatArray, durations: FloatArray, rates: FloatArray, end: float, period: float
+) -> Forecast | None:
     """Forecast when the rolling budget runs out, in seconds from `end`.
 
-    `held` is the duration of each rate in seconds.
+    `durations` has the duration of each rate in seconds.
     """
-    if times.size < _FEWEST_POINTS:
+    if times.size < _MIN_POINTS:
         return None
-    spent = np.cumsum(held * rates) / period
-    now = float(spent[-1])
-    pace = now / float(times[-1] - times[0] + held[0])
-    if now >= 1.0:
-        return Forecast(1.0, 0.0, 0.0, 0.0, pace, now)
+    spent = np.cumsum(durations * rates) / period
+    spent_now = float(spent[-1])
+    pace = spent_now / float(times[-1] - times[0] + durations[0])
+    if spent_now >= 1.0:
+        return Forecast.already_crossed(pace, spent_now)
     since = _last_change(np.log1p(rates))
-    rate = np.average(rates[since:], weights=held[since:])
+    rate = np.average(rates[since:], weights=durations[since:])
     ahead = np.linspace(0.0, period, _STEPS_AHEAD + 1)[1:]
     expired = np.interp(times[-1] + ahead - period, times, spent, left=0.0)
-    paths = now + np.outer(rate * _DRIFTS, ahead / period) - expired
-    seconds = np.maximum(0.0, first_passages(paths, now, 1.0) * ahead[0] - (end - times[-1]))
-    return forecast_of(seconds, np.ones(_DRIFTS.size), pace, now)
+    paths = spent_now + np.outer(rate * _DRIFTS, ahead / period) - expired
+    seconds = np.maximum(0.0, first_passages(paths, spent_now, 1.0) * ahead[0] - (end - times[-1]))
+    return forecast_of(seconds, np.ones(_DRIFTS.size), pace, spent_now)
 
 
-def _last_change(logs: FloatArray) -> int:
+def _last_change(log_rates: FloatArray) -> int:
     """Return the index at which the rate reached its current level. Earlier rates are not used for the forecast."""
-    level = float(np.median(logs[-_PRESENT_POINTS:]))
-    other = np.flatnonzero(np.abs(running_median(logs, _PRESENT_POINTS) - level) > _OTHER_RATE)
-    return min(int(other[-1]) + 1 if other.size else 0, max(0, logs.size - _PRESENT_POINTS))
+    level = float(np.median(log_rates[-_PRESENT_POINTS:]))
+    differing = np.flatnonzero(np.abs(running_median(log_rates, _PRESENT_POINTS) - level) > _MIN_RATE_CHANGE)
+    if not differing.size:
+        return 0
+    start_of_present = max(0, log_rates.size - _PRESENT_POINTS)
+    return min(int(differing[-1]) + 1, start_of_present)

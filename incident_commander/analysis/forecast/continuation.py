@@ -18,13 +18,37 @@ from ...domain.telemetry import FloatArray
 IndexArray = npt.NDArray[np.int64]
 
 _WINDOWS = (8, 16, 32, 64, 128, 256)
-_FIRST_DAMPED = 32
+"""The numbers of values through which lines are fitted. Short lines react sooner, and long ones are less noisy."""
+_MIN_DAMPED_WINDOW = 32
+"""The number of values that are needed to distinguish slowing growth from noise."""
+_MIN_SLOWING_RATIO = 0.02
+"""The fastest slowing from one half of a window to the next that is modelled. It keeps the logarithm finite."""
 _PARTS = 8
+"""The number of medians that a line is fitted to."""
+_LEVEL_VALUES = 3
+"""The number of values whose median is the latest level, so that a single spike is not taken for it."""
 _LAGS = np.array((0, 1, 2, 4, 8))
-_NEAREST = 6
-_ALIKE = 0.3
+"""The steps before a moment whose values describe its shape."""
+_NEIGHBOURS = 6
+"""The number of similar past moments whose futures are combined."""
+_MIN_FUTURE_STEPS = 4
+"""The number of known steps that must follow a past moment. With more history, a quarter of it must follow."""
+_MIN_STEPS_PER_DAY = 8.0
+"""A series with fewer values in a day is too coarse to show a daily pattern."""
+_MIN_DAYS = 1.5
+"""The length of history that is needed to try a daily pattern and to test it."""
+_MIN_VALUES_FOR_PERIOD = 32
+"""With fewer values, the autocorrelation is mostly noise."""
+_MIN_PERIOD_STEPS = 4
+"""A shorter period cannot be distinguished from noise after smoothing."""
+_SAME_PERIOD_STEPS = 2
+"""Two periods that differ by at most this many steps are the same."""
+_OFFSET_VALUES = 4
+"""The number of latest values by which the previous season is matched to the current level."""
+_ROUNDING_STEPS = 1e-9
+_MIN_AUTOCORRELATION = 0.3
 """The minimum autocorrelation needed to detect a period."""
-_STRAIGHT = 0.98
+_MIN_LINEAR_RATIO = 0.98
 """A series counts as linear if its second half grows by at least this share of the first half's growth."""
 
 
@@ -40,18 +64,18 @@ def continuations(values: FloatArray, ahead: FloatArray, origins: IndexArray, da
     Returns:
         The forecasts, float64[n_methods, n_origins, n_ahead].
     """
-    ways = [_level(values, ahead, origins)]
+    forecasts = [_level(values, ahead, origins)]
     for window in _WINDOWS:
         if window <= values.size:
-            ways += _lines(values, ahead, origins, window)
+            forecasts += _lines(values, ahead, origins, window)
     for period in _periods(values, day):
-        ways += _seasons(values, ahead, origins, period)
-    ways.append(_analogue(values, ahead, origins))
-    return np.stack(ways)
+        forecasts += _seasons(values, ahead, origins, period)
+    forecasts.append(_analogue(values, ahead, origins))
+    return np.stack(forecasts)
 
 
 def _level(values: FloatArray, ahead: FloatArray, origins: IndexArray) -> FloatArray:
-    last = np.median(values[np.maximum(origins[:, None] - np.arange(3), 0)], axis=1)
+    last = np.median(values[np.maximum(origins[:, None] - np.arange(_LEVEL_VALUES), 0)], axis=1)
     return np.asarray(np.repeat(last[:, None], ahead.size, axis=1))
 
 
@@ -62,28 +86,40 @@ def _lines(values: FloatArray, ahead: FloatArray, origins: IndexArray, window: i
     """
     usable = np.flatnonzero(origins >= window - 1)
     line = np.full((origins.size, ahead.size), np.nan)
-    seen = values[origins[usable][:, None] + np.arange(1 - window, 1)]
-    parts = np.median(seen.reshape(usable.size, _PARTS, window // _PARTS), axis=2)
-    centres = (np.arange(_PARTS) + 0.5) * (window // _PARTS) - window + 0.5
+    windows = values[origins[usable][:, None] + np.arange(1 - window, 1)]
+    parts = np.median(windows.reshape(usable.size, _PARTS, window // _PARTS), axis=2)
+    centres = (np.arange(_PARTS) + 1 / 2) * (window // _PARTS) - window + 1 / 2
     first, second = np.triu_indices(_PARTS, 1)
     slopes = np.median((parts[:, second] - parts[:, first]) / (centres[second] - centres[first]), axis=1)
     levels = np.median(parts - slopes[:, None] * centres, axis=1)
     line[usable] = levels[:, None] + slopes[:, None] * ahead
-    if window < _FIRST_DAMPED:
+    if window < _MIN_DAMPED_WINDOW:
         return [line]
     damped = line.copy()
-    quarter = window // 4
-    begin, middle, end = (
-        np.median(seen[:, start : start + quarter], axis=1) for start in (0, (window - quarter) // 2, window - quarter)
-    )
-    before, after = middle - begin, end - middle
-    slows = (before * after > 0) & (np.abs(after) < _STRAIGHT * np.abs(before))
-    ratio = after[slows] / before[slows]
-    rest = after[slows] * ratio / (1.0 - ratio)
-    decay = np.log(np.maximum(ratio, 0.02)) / ((window - quarter) / 2.0)
-    since = (quarter - 1) / 2.0 + ahead
-    damped[usable[slows]] = (end[slows] + rest)[:, None] - rest[:, None] * np.exp(decay[:, None] * since)
+    slows, curves = _levelling_off(windows, ahead)
+    damped[usable[slows]] = curves
     return [line, damped]
+
+
+def _levelling_off(windows: FloatArray, ahead: FloatArray) -> tuple[np.ndarray, FloatArray]:
+    """Return the mask of the windows whose growth slows, and for each of those the curve on which it levels off."""
+    length = windows.shape[1]
+    quarter = length // 4
+    middle_start = (length - quarter) // 2
+    begin = np.median(windows[:, :quarter], axis=1)
+    middle = np.median(windows[:, middle_start : middle_start + quarter], axis=1)
+    end = np.median(windows[:, -quarter:], axis=1)
+    first_rise = middle - begin
+    second_rise = end - middle
+    slows = (first_rise * second_rise > 0) & (np.abs(second_rise) < _MIN_LINEAR_RATIO * np.abs(first_rise))
+
+    # The rises continue as a geometric series.
+    ratio = second_rise[slows] / first_rise[slows]
+    remaining_rise = second_rise[slows] * ratio / (1.0 - ratio)
+    decay_per_step = np.log(np.maximum(ratio, _MIN_SLOWING_RATIO)) / ((length - quarter) / 2)
+    steps_since_end = (quarter - 1) / 2 + ahead
+    plateau = end[slows] + remaining_rise
+    return slows, plateau[:, None] - remaining_rise[:, None] * np.exp(decay_per_step[:, None] * steps_since_end)
 
 
 def _periods(values: FloatArray, day: float) -> list[float]:
@@ -92,23 +128,32 @@ def _periods(values: FloatArray, day: float) -> list[float]:
     One day is included if there are at least 1.5 days of data. The lag with the highest autocorrelation is included if
     that correlation is strong enough.
     """
+    periods = [day] if _MIN_STEPS_PER_DAY <= day <= values.size / _MIN_DAYS else []
+    lag = _most_correlated_lag(values)
+    if lag is not None and all(abs(lag - period) > _SAME_PERIOD_STEPS for period in periods):
+        periods.append(float(lag))
+    return periods
+
+
+def _most_correlated_lag(values: FloatArray) -> int | None:
+    """Return the lag at which a series without its trend repeats best, or None if it does not repeat."""
     n_values = values.size
-    found = [day] if 8.0 <= day <= n_values / 1.5 else []
-    if n_values < 32:
-        return found
-    time = np.arange(n_values) - (n_values - 1) / 2.0
-    flat = values - values.mean() - (time @ values) / (time @ time) * time
+    if n_values < _MIN_VALUES_FOR_PERIOD:
+        return None
+    time = np.arange(n_values) - (n_values - 1) / 2
+    detrended = values - values.mean() - (time @ values) / (time @ time) * time
     n_lags = n_values // 2
-    correlation = np.fft.irfft(np.abs(np.fft.rfft(flat, 2 * n_values)) ** 2)[:n_lags]
-    if correlation[0] <= 0:
-        return found
-    correlation = correlation / correlation[0] * n_values / (n_values - np.arange(n_lags))
-    negative = np.flatnonzero(correlation < 0)
-    if negative.size:
-        peak = int(negative[0]) + int(np.argmax(correlation[negative[0] :]))
-        if correlation[peak] > _ALIKE and peak >= 4 and all(abs(peak - period) > 2 for period in found):
-            found.append(float(peak))
-    return found
+    covariance = np.fft.irfft(np.abs(np.fft.rfft(detrended, 2 * n_values)) ** 2)[:n_lags]
+    if covariance[0] <= 0:
+        return None
+    correlation = covariance / covariance[0] * n_values / (n_values - np.arange(n_lags))
+
+    # Any smooth series correlates at short lags, so the search begins where the correlation first turns negative.
+    negative_lags = np.flatnonzero(correlation < 0)
+    if not negative_lags.size:
+        return None
+    lag = int(negative_lags[0]) + int(np.argmax(correlation[negative_lags[0] :]))
+    return lag if correlation[lag] > _MIN_AUTOCORRELATION and lag >= _MIN_PERIOD_STEPS else None
 
 
 def _seasons(values: FloatArray, ahead: FloatArray, origins: IndexArray, period: float) -> list[FloatArray]:
@@ -116,24 +161,30 @@ def _seasons(values: FloatArray, ahead: FloatArray, origins: IndexArray, period:
 
     The first adds the drift from one season to the next. The second is shifted to match the current level.
     """
-    whole = round(period)
-    drifting, moved = (np.full((origins.size, ahead.size), np.nan) for _ in range(2))
-    usable = np.flatnonzero(origins >= whole + 4)
+    period_steps = round(period)
+    drifting = np.full((origins.size, ahead.size), np.nan)
+    shifted = drifting.copy()
+    usable = np.flatnonzero(origins >= period_steps + _OFFSET_VALUES)
     rows = origins[usable]
-    cycles = np.floor((ahead - 1e-9) / period) + 1.0
+    cycles = np.floor((ahead - _ROUNDING_STEPS) / period) + 1.0
     before = rows[:, None] + ahead - cycles * period
-    past = _between(values, before, rows)
+    past = _interpolated(values, before, rows)
     drifting[usable] = past
-    recent = rows[:, None] - np.arange(4.0)
-    offset = np.median(_between(values, recent, rows) - _between(values, recent - period, rows), axis=1)
-    moved[usable] = past + offset[:, None]
-    twice = rows >= 2 * whole
+
+    recent = rows[:, None] - np.arange(float(_OFFSET_VALUES))
+    offset = np.median(_interpolated(values, recent, rows) - _interpolated(values, recent - period, rows), axis=1)
+    shifted[usable] = past + offset[:, None]
+
+    # Two seasons show the drift, which is the difference between their means. Averaging them also reduces the noise.
+    has_two_seasons = rows >= 2 * period_steps
     summed = np.concatenate(([0.0], np.cumsum(values)))
-    ends = rows[twice] + 1
-    drift = ((summed[ends] - 2.0 * summed[ends - whole] + summed[ends - 2 * whole]) / whole)[:, None]
-    earlier = _between(values, before[twice] - period, rows[twice])
-    drifting[usable[twice]] = 0.5 * (past[twice] + earlier + drift) + drift * cycles
-    return [drifting, moved]
+    ends = rows[has_two_seasons] + 1
+    drift = ((summed[ends] - 2.0 * summed[ends - period_steps] + summed[ends - 2 * period_steps]) / period_steps)[
+        :, None
+    ]
+    earlier = _interpolated(values, before[has_two_seasons] - period, rows[has_two_seasons])
+    drifting[usable[has_two_seasons]] = (past[has_two_seasons] + earlier + drift) / 2 + drift * cycles
+    return [drifting, shifted]
 
 
 def _analogue(values: FloatArray, ahead: FloatArray, origins: IndexArray) -> FloatArray:
@@ -141,31 +192,31 @@ def _analogue(values: FloatArray, ahead: FloatArray, origins: IndexArray) -> Flo
 
     The forecast is shifted to match the current level.
     """
-    out = np.full((origins.size, ahead.size), np.nan)
-    reach = np.minimum(ahead[-1], np.maximum(origins // 4, 4)).astype(np.int64)
-    usable = np.flatnonzero(origins - reach >= _LAGS[-1] + _NEAREST + 1)
+    forecasts = np.full((origins.size, ahead.size), np.nan)
+    reach = np.minimum(ahead[-1], np.maximum(origins // 4, _MIN_FUTURE_STEPS)).astype(np.int64)
+    usable = np.flatnonzero(origins - reach >= _LAGS[-1] + _NEIGHBOURS + 1)
     if not usable.size:
-        return out
+        return forecasts
     rows = origins[usable]
     moments = np.arange(_LAGS[-1], values.size)
     shapes = values[moments[:, None] - _LAGS]
     shapes[:, 1:] -= shapes[:, :1]
-    own = shapes[rows - _LAGS[-1]]
-    distance = ((shapes[None] - own[:, None]) ** 2).sum(axis=2)
+    origin_shapes = shapes[rows - _LAGS[-1]]
+    distance = ((shapes[None] - origin_shapes[:, None]) ** 2).sum(axis=2)
     distance[moments[None] > (rows - reach[usable])[:, None]] = np.inf
-    near = np.argsort(distance, axis=1, kind="stable")[:, :_NEAREST]
-    at = moments[near][:, :, None] + ahead
-    future = _between(values, at.reshape(usable.size, -1), rows).reshape(at.shape)
-    out[usable] = np.median(future - shapes[near, 0][:, :, None], axis=1) + values[rows][:, None]
-    return out
+    neighbours = np.argsort(distance, axis=1, kind="stable")[:, :_NEIGHBOURS]
+    at = moments[neighbours][:, :, None] + ahead
+    future = _interpolated(values, at.reshape(usable.size, -1), rows).reshape(at.shape)
+    forecasts[usable] = np.median(future - shapes[neighbours, 0][:, :, None], axis=1) + values[rows][:, None]
+    return forecasts
 
 
-def _between(values: FloatArray, at: FloatArray, last: IndexArray) -> FloatArray:
+def _interpolated(values: FloatArray, at: FloatArray, last: IndexArray) -> FloatArray:
     """Interpolate the values at the fractional indices in `at`.
 
     The indices in each row are capped at that row's entry in `last`. The result is float64[n_rows, n_at].
     """
-    held = np.clip(at, 0.0, last[:, None])
-    low = np.floor(held).astype(np.int64)
+    capped = np.clip(at, 0.0, last[:, None])
+    low = np.floor(capped).astype(np.int64)
     high = np.minimum(low + 1, last[:, None])
-    return np.asarray(values[low] + (held - low) * (values[high] - values[low]))
+    return np.asarray(values[low] + (capped - low) * (values[high] - values[low]))

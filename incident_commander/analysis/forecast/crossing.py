@@ -1,11 +1,15 @@
 """Uses simulated paths to estimate the probability and time of a limit crossing, with an interval for that time."""
 
 from dataclasses import dataclass
+from typing import Self
 
 import numpy as np
 
 from ...domain.telemetry import FloatArray
 
+MEDIAN = 0.5
+TINY = 1e-150
+"""The smallest divisor. It prevents a division by zero without changing any real result."""
 OUTER_SHARE = 0.17
 """The share of the paths that is excluded on each side to obtain an 80% interval.
 
@@ -39,7 +43,12 @@ class Forecast:
     @property
     def going_to(self) -> bool:
         """Whether the crossing is more likely than not."""
-        return self.probability > 0.5
+        return self.probability > 1 / 2
+
+    @classmethod
+    def already_crossed(cls, slope: float, level: float) -> Self:
+        """Return the forecast for a series that is at or beyond its limit."""
+        return cls(probability=1.0, seconds=0.0, earliest=0.0, latest=0.0, slope=slope, level=level)
 
 
 def forecast_of(seconds: FloatArray, chances: FloatArray, slope: float, level: float, slack: float = 0.0) -> Forecast:
@@ -48,7 +57,9 @@ def forecast_of(seconds: FloatArray, chances: FloatArray, slope: float, level: f
     An infinite time means that the path never crosses the limit. `slack` is the number of seconds that is added to each
     end of the interval.
     """
-    earliest, median, latest = (weighted_quantile(seconds, chances, s) for s in (OUTER_SHARE, 0.5, 1.0 - OUTER_SHARE))
+    earliest = weighted_quantile(seconds, chances, OUTER_SHARE)
+    median = weighted_quantile(seconds, chances, MEDIAN)
+    latest = weighted_quantile(seconds, chances, 1.0 - OUTER_SHARE)
     return Forecast(
         probability=float(chances[np.isfinite(seconds)].sum() / chances.sum()),
         seconds=median if np.isfinite(median) else None,
@@ -69,16 +80,17 @@ def first_passages(paths: FloatArray, begin: float, limit: float) -> FloatArray:
         The numbers of steps, float64[n_paths].
     """
     reached = paths >= limit
-    at = np.argmax(reached, axis=1)
+    first_step = np.argmax(reached, axis=1)
     rows = np.arange(paths.shape[0])
-    here = paths[rows, at]
-    before = np.where(at > 0, paths[rows, np.maximum(at - 1, 0)], begin)
-    part = np.clip((limit - before) / np.where(here > before, here - before, 1.0), 0.0, 1.0)
-    return np.asarray(np.where(reached.any(axis=1), at + part, np.inf))
+    after = paths[rows, first_step]
+    before = np.where(first_step > 0, paths[rows, np.maximum(first_step - 1, 0)], begin)
+    share_of_step = np.clip((limit - before) / np.where(after > before, after - before, 1.0), 0.0, 1.0)
+    return np.asarray(np.where(reached.any(axis=1), first_step + share_of_step, np.inf))
 
 
 def weighted_quantile(values: FloatArray, weights: FloatArray, share: float) -> float:
     """Return the smallest value at which the cumulative weight reaches `share` of the total."""
     order = np.argsort(values, kind="stable")
-    reached = np.cumsum(weights[order])
-    return float(values[order][min(int(np.searchsorted(reached, share * reached[-1])), values.size - 1)])
+    cumulative = np.cumsum(weights[order])
+    index = min(int(np.searchsorted(cumulative, share * cumulative[-1])), values.size - 1)
+    return float(values[order][index])

@@ -7,9 +7,22 @@ distort it. The spread of the pairwise slopes measures the uncertainty of the tr
 import numpy as np
 
 from ...domain.telemetry import FloatArray
-from .crossing import Forecast, weighted_quantile
+from .crossing import MEDIAN, TINY, Forecast, weighted_quantile
 
 _BINS = 24
+"""The number of bins. The work grows with its square, because every pair of bins gives a slope."""
+_MAD_TO_DEVIATION = 1.4826
+"""The standard deviation of a normal distribution, as a multiple of its median absolute deviation."""
+_LOW_QUANTILE = 0.1
+_HIGH_QUANTILE = 0.9
+_Z80 = 1.28
+"""The distance of these two quantiles from the mean in standard deviations. They bound the 80% interval."""
+_UNIFORM_PRECISION = 12.0
+"""Times that are spread evenly over a span have a variance of the squared span divided by this."""
+_LOGISTIC_SCALE = 1.702
+"""The scale at which the logistic function is closest to the cumulative normal distribution."""
+_MAX_Z = 30.0
+"""The largest distance in standard deviations that is evaluated, so that the exponential cannot overflow."""
 _NEVER_SECONDS = 1e12
 """Crossings later than this (about 30,000 years) are ignored, which avoids dividing by a slope close to zero."""
 
@@ -18,29 +31,35 @@ def line_to_limit(times: FloatArray, points: FloatArray, limit: float, horizon_s
     """Forecast the crossing of an upper limit from at least five cleaned points, sorted by time in seconds."""
     centres, medians = _bin_medians(times, points)
     slopes, gaps = _pairwise_slopes(centres, medians)
-    slope = weighted_quantile(slopes, gaps, 0.5)
+    slope = weighted_quantile(slopes, gaps, MEDIAN)
     intercepts = medians - slope * centres
     level = float(np.median(intercepts) + slope * times[-1])
-    noise = float(1.4826 * np.median(np.abs(intercepts - np.median(intercepts))))
     distance = limit - level
     if distance <= 0:
-        return Forecast(1.0, 0.0, 0.0, 0.0, slope, level)
+        return Forecast.already_crossed(slope, level)
 
-    # The uncertainty of the slope follows from the scatter around the line and the observed time.
-    seen = float(times[-1] - times[0])
-    scatter = noise * np.sqrt(12.0 / medians.size) / seen
-    spread = max(weighted_quantile(slopes, gaps, 0.9) - weighted_quantile(slopes, gaps, 0.1), 1e-150)
-    deviation = max(float(scatter), float(spread) / 2.56 / np.sqrt(medians.size / 2.0))
-    fast, slow = slope + 1.28 * deviation, slope - 1.28 * deviation
+    deviation = _slope_deviation(intercepts, slopes, gaps, span_seconds=float(times[-1] - times[0]))
     seconds = _seconds_to(distance, slope)
     return Forecast(
         probability=_normal_above(distance / horizon_seconds, slope, deviation),
         seconds=seconds if seconds is not None and seconds <= horizon_seconds else None,
-        earliest=_seconds_to(distance, fast),
-        latest=_seconds_to(distance, slow),
+        earliest=_seconds_to(distance, slope + _Z80 * deviation),
+        latest=_seconds_to(distance, slope - _Z80 * deviation),
         slope=slope,
         level=level,
     )
+
+
+def _slope_deviation(intercepts: FloatArray, slopes: FloatArray, gaps: FloatArray, span_seconds: float) -> float:
+    """Return the standard deviation of the slope. Of two estimates, the larger one is used."""
+    n_bins = intercepts.size
+    noise = float(_MAD_TO_DEVIATION * np.median(np.abs(intercepts - np.median(intercepts))))
+    from_scatter = noise * np.sqrt(_UNIFORM_PRECISION / n_bins) / span_seconds
+
+    spread = weighted_quantile(slopes, gaps, _HIGH_QUANTILE) - weighted_quantile(slopes, gaps, _LOW_QUANTILE)
+    independent_pairs = n_bins / 2
+    from_slopes = max(spread, TINY) / (2 * _Z80) / np.sqrt(independent_pairs)
+    return float(max(from_scatter, from_slopes))
 
 
 def _seconds_to(distance: float, slope: float) -> float | None:
@@ -66,5 +85,5 @@ def _pairwise_slopes(times: FloatArray, values: FloatArray) -> tuple[FloatArray,
 
 def _normal_above(threshold: float, mean: float, deviation: float) -> float:
     """Return P(X >= threshold) for a normal variable, using a logistic approximation with an error below 0.01."""
-    z = np.clip((mean - threshold) / max(deviation, 1e-150), -30.0, 30.0)
-    return float(1.0 / (1.0 + np.exp(-1.702 * z)))
+    z = np.clip((mean - threshold) / max(deviation, TINY), -_MAX_Z, _MAX_Z)
+    return float(1.0 / (1.0 + np.exp(-_LOGISTIC_SCALE * z)))

@@ -57,13 +57,17 @@ class LogOdds(Value):
         """Return the calibrated probability. The values 0 and 1 are returned unchanged."""
         if (self.slope, self.shift) == (1.0, 0.0) or probability in (0.0, 1.0):
             return probability
-        odds = self.slope * math.log(probability / (1.0 - probability)) + self.shift
-        return 1.0 / (1.0 + math.exp(-odds)) if odds >= 0 else math.exp(odds) / (1.0 + math.exp(odds))
+        log_odds = self.slope * math.log(probability / (1.0 - probability)) + self.shift
+        # Each form avoids an overflow on its side of 0.
+        if log_odds >= 0:
+            return 1.0 / (1.0 + math.exp(-log_odds))
+        return math.exp(log_odds) / (1.0 + math.exp(log_odds))
 
 
 def wilson_interval(hits: float, scored: int) -> tuple[float, float]:
     """Return the 95% Wilson score interval (Wilson 1927) for `hits` out of `scored`, which must be at least 1."""
-    share, z2 = hits / scored, Z95**2
+    share = hits / scored
+    z2 = Z95**2
     centre = (share + z2 / (2 * scored)) / (1 + z2 / scored)
-    half = Z95 * math.sqrt(share * (1 - share) / scored + z2 / (4 * scored**2)) / (1 + z2 / scored)
-    return max(0.0, centre - half), min(1.0, centre + half)
+    half_width = Z95 * math.sqrt(share * (1 - share) / scored + z2 / (4 * scored**2)) / (1 + z2 / scored)
+    return max(0.0, centre - half_width), min(1.0, centre + half_width)

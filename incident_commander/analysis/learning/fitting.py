@@ -20,9 +20,16 @@ PULL = 0.02
 
 This is the penalty, in log loss per example, for changing a weight by 100% of its starting value.
 """
-_LEAST_FACTOR, _MOST_FACTOR = 0.25, 3.0
-"""By default, a fitted weight stays between these multiples of its starting value."""
-_STEPS, _FIRST_STEP = 300, 0.05
+_MIN_FACTOR = 0.25
+"""By default, a fitted weight is at least this multiple of its starting value, so that no rule is switched off."""
+_MAX_FACTOR = 3.0
+"""By default, a fitted weight is at most this multiple of its starting value, so that a few cases cannot inflate it."""
+_STEPS = 300
+"""The number of steps of gradient descent. It is fixed, so that the run time is predictable."""
+_FIRST_STEP = 0.05
+"""The learning rate of the first step. It falls linearly to 0, so that the weights settle."""
+_MOMENTUM = 0.9
+"""The share of each step that carries over to the next one, which speeds up the descent where it is flat."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,13 +56,17 @@ class Example:
         kind of fault, a row with the fault `unknown` counts as correct. If there is no such row either, any row with
         the correct service counts.
         """
-        there = [row.service is not None and row.service in (self.service, *self.also_right) for row in self.rows]
-        if not any(there):
-            there = [row.service is None for row in self.rows]
-        for kinds in (self.kinds, ("unknown",) if self.kinds else ()):
-            if any(exact := [right and row.fault in kinds for right, row in zip(there, self.rows, strict=True)]):
-                return there, exact
-        return there, there
+        right_services = {self.service, *self.also_right} - {None}
+        has_service = [row.service in right_services for row in self.rows]
+        if not any(has_service):
+            has_service = [row.service is None for row in self.rows]
+        if not self.kinds:
+            return has_service, has_service
+        for kinds in (self.kinds, ("unknown",)):
+            has_cause = [is_right and row.fault in kinds for is_right, row in zip(has_service, self.rows, strict=True)]
+            if any(has_cause):
+                return has_service, has_cause
+        return has_service, has_service
 
 
 def fit_weights(
@@ -75,30 +86,47 @@ def fit_weights(
     if not examples:
         return dict(start)
     names = list(start)
-    first = np.array([start[name] for name in names])
-    limits = np.sort(
-        [(bounds or {}).get(name, (_LEAST_FACTOR * start[name], _MOST_FACTOR * start[name])) for name in names]
-    )
+    initial = np.array([start[name] for name in names])
+    default_bounds = {name: (_MIN_FACTOR * weight, _MAX_FACTOR * weight) for name, weight in start.items()}
+    all_bounds = {**default_bounds, **(bounds or {})}
+    lowest, highest = np.sort([all_bounds[name] for name in names]).T
     # Weights move in units of their own size, but small ones are not held tighter than a weight of 1.
-    scale = np.maximum(np.abs(first), 1.0) * [rules is None or name in rules for name in names]
-    rows = [row for example in examples for row in example.rows]
-    strengths = np.array([[row.strengths.get(name, 0.0) for name in names] for row in rows])
-    fixed = np.array([row.fixed for row in rows])
-    owner = np.repeat(np.arange(len(examples)), [len(example.rows) for example in examples])
-    starts = np.flatnonzero(np.diff(owner, prepend=-1))
-    share = np.array([example.weight for example in examples])[owner] / sum(example.weight for example in examples)
-    targets = [np.concatenate(each) for each in zip(*(example.right_rows() for example in examples), strict=True)]
+    may_change = np.array([rules is None or name in rules for name in names])
+    scale = np.where(may_change, np.maximum(np.abs(initial), 1.0), 0.0)
 
-    def softmax(scores: np.ndarray) -> np.ndarray:
-        odds = np.exp(scores - np.maximum.reduceat(scores, starts)[owner])
-        return np.asarray(odds / np.add.reduceat(odds, starts)[owner])
-
-    weights, velocity = first.copy(), np.zeros(len(names))
+    loss = _LogLoss(examples, names)
+    weights = initial.copy()
+    velocity = np.zeros(len(names))
     for step in range(_STEPS):
-        scores = strengths @ weights + fixed
-        error = softmax(scores) - np.mean([softmax(np.where(right, scores, -np.inf)) for right in targets], axis=0)
-        gradient = scale * (strengths.T @ (share * error)) + 2 * pull * (weights - first) / np.maximum(scale, 1.0)
-        velocity = 0.9 * velocity + gradient / (1.0 + 2 * pull)
-        moved = weights - _FIRST_STEP * (1.0 - step / _STEPS) * scale * velocity
-        weights = np.where(scale > 0, np.clip(moved, limits[:, 0], limits[:, 1]), first)
+        gradient = scale * loss.gradient(weights) + 2 * pull * (weights - initial) / np.maximum(scale, 1.0)
+        velocity = _MOMENTUM * velocity + gradient / (1.0 + 2 * pull)
+        learning_rate = _FIRST_STEP * (1.0 - step / _STEPS)
+        moved = weights - learning_rate * scale * velocity
+        weights = np.where(may_change, np.clip(moved, lowest, highest), initial)
     return dict(zip(names, weights.tolist(), strict=True))
+
+
+class _LogLoss:
+    """The mean log loss of the correct service and of the correct cause. All examples' rows are in one table."""
+
+    def __init__(self, examples: Sequence[Example], rules: Sequence[str]) -> None:
+        rows = [row for example in examples for row in example.rows]
+        self._strengths = np.array([[row.strengths.get(rule, 0.0) for rule in rules] for row in rows])
+        self._fixed_scores = np.array([row.fixed for row in rows])
+        self._example_of_row = np.repeat(np.arange(len(examples)), [len(example.rows) for example in examples])
+        self._first_rows = np.flatnonzero(np.diff(self._example_of_row, prepend=-1))
+        example_weights = [example.weight for example in examples]
+        self._row_weights = np.array(example_weights)[self._example_of_row] / sum(example_weights)
+        has_service, has_cause = zip(*(example.right_rows() for example in examples), strict=True)
+        self._right_rows = (np.concatenate(has_service), np.concatenate(has_cause))
+
+    def gradient(self, weights: np.ndarray) -> np.ndarray:
+        scores = self._strengths @ weights + self._fixed_scores
+        targets = [self._softmax(np.where(is_right, scores, -np.inf)) for is_right in self._right_rows]
+        errors = self._softmax(scores) - np.mean(targets, axis=0)
+        return np.asarray(self._strengths.T @ (self._row_weights * errors))
+
+    def _softmax(self, scores: np.ndarray) -> np.ndarray:
+        """Return the probability of each row within its example."""
+        odds = np.exp(scores - np.maximum.reduceat(scores, self._first_rows)[self._example_of_row])
+        return np.asarray(odds / np.add.reduceat(odds, self._first_rows)[self._example_of_row])

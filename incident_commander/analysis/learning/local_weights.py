@@ -8,9 +8,11 @@ from ..root_cause.ranking import Row
 from ..weights import Weights
 from .fitting import Example, fit_weights
 
-MOST_RULES, MOST_FACTOR = 10, 2.0
-"""The maximum number of weights that may change, and the maximum factor by which each may grow or shrink."""
-MOST_ROWS = 120
+MAX_RULES = 10
+"""The maximum number of weights that may change. A team has too few incidents to fit all of them."""
+MAX_FACTOR = 2.0
+"""The maximum factor by which a weight may grow or shrink, which limits the damage from a wrong label."""
+MAX_ROWS = 120
 """The maximum number of candidate causes stored for a diagnosis. The rest have a negligible probability."""
 _PULL = 2.0
 """The regularisation strength: the penalty, as a log loss, for changing a weight by 100% of its starting value.
@@ -23,35 +25,50 @@ _NOTICEABLE = 0.01
 
 def learn_weights(examples: Sequence[Example], start: Weights) -> dict[str, float]:
     """Fit the weights to the examples, and return the changed weights. Rules that are not in `start` are ignored."""
-    pushes = [_pushes(each, start) for each in examples]
-    force = {rule: abs(sum(each[rule] for each in pushes) * weight) for rule, weight in start.items()}
-    rules = [rule for rule in sorted(force, key=lambda rule: -force[rule])[:MOST_RULES] if force[rule]]
+    rules = _most_influential_rules(examples, start)
     if not rules:
         return {}
-    ends = {rule: (start[rule] / MOST_FACTOR, start[rule] * MOST_FACTOR) for rule in rules}
-    fitted = fit_weights(examples, start, _PULL / len(examples), rules, {r: (min(e), max(e)) for r, e in ends.items()})
+    bounds = {rule: _bounds(start[rule]) for rule in rules}
+    fitted = fit_weights(examples, start, pull=_PULL / len(examples), rules=rules, bounds=bounds)
     return {rule: fitted[rule] for rule in rules if abs(fitted[rule] - start[rule]) >= _NOTICEABLE}
 
 
 def taught_rules(example: Example, start: Weights, learned: Weights) -> list[str]:
     """Return the rules whose learned weight moved in the direction that this example favours."""
-    pushes = _pushes(example, start)
-    return [rule for rule in learned if pushes[rule] * np.sign(learned[rule] - start[rule]) >= _NOTICEABLE]
+    gradient = _gradient(example, start)
+    return [rule for rule in learned if gradient[rule] * np.sign(learned[rule] - start[rule]) >= _NOTICEABLE]
 
 
 def likeliest_rows(rows: Sequence[Row], weights: Weights) -> list[Row]:
     """Return the rows worth storing, which are the "no cause" rows and the most likely other rows."""
-    return sorted(rows, key=lambda row: (row.service is not None, -_score(row, weights)))[:MOST_ROWS]
+    return sorted(rows, key=lambda row: (row.service is not None, -_score(row, weights)))[:MAX_ROWS]
+
+
+def _most_influential_rules(examples: Sequence[Example], weights: Weights) -> list[str]:
+    """Return the rules for which a relative change of the weight would improve the fit most."""
+    gradients = [_gradient(example, weights) for example in examples]
+    influence = {rule: abs(sum(gradient[rule] for gradient in gradients) * weight) for rule, weight in weights.items()}
+    ranked = sorted(influence, key=lambda rule: -influence[rule])
+    return [rule for rule in ranked[:MAX_RULES] if influence[rule]]
+
+
+def _bounds(weight: float) -> tuple[float, float]:
+    ends = (weight / MAX_FACTOR, weight * MAX_FACTOR)
+    return min(ends), max(ends)  # a weight may be negative
 
 
 def _score(row: Row, weights: Weights) -> float:
     return row.fixed + sum(weights.get(rule, 0.0) * strength for rule, strength in row.strengths.items())
 
 
-def _pushes(example: Example, weights: Weights) -> dict[str, float]:
+def _gradient(example: Example, weights: Weights) -> dict[str, float]:
     """Return the gradient of the correct answer's log probability with respect to each rule's weight."""
     scores = np.array([_score(row, weights) for row in example.rows])
-    masked = [np.where(right, scores, -np.inf) for right in example.right_rows()]
-    now, there, exact = (np.exp(each - np.logaddexp.reduce(each)) for each in (scores, *masked))
+    targets = [_softmax(np.where(is_right, scores, -np.inf)) for is_right in example.right_rows()]
+    shortfall = np.mean(targets, axis=0) - _softmax(scores)
     strengths = np.array([[row.strengths.get(rule, 0.0) for rule in weights] for row in example.rows])
-    return dict(zip(weights, (((there + exact) / 2 - now) @ strengths).tolist(), strict=True))
+    return dict(zip(weights, (shortfall @ strengths).tolist(), strict=True))
+
+
+def _softmax(scores: np.ndarray) -> np.ndarray:
+    return np.asarray(np.exp(scores - np.logaddexp.reduce(scores)))

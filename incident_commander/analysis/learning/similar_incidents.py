@@ -22,23 +22,24 @@ CAP = 1.0
 
 Past incidents therefore change the odds of a cause by at most a factor of e.
 """
-ALIKE = 0.3
+MIN_SIMILARITY = 0.3
 """The minimum similarity, in [0, 1], for a past incident to count as similar."""
-_TOLD, _MENDED = 1.0, 0.5
-"""The weights of a past incident as evidence for its cause.
-
-`_TOLD` applies if a person confirmed the cause, and `_MENDED` applies if the fix for the cause worked. `_MENDED` is
-lower, because a restart fixes many different causes.
-"""
-_CLEAR = 0.5
+_CONFIRMED_WEIGHT = 1.0
+"""The weight of a past incident as evidence for its cause, if a person confirmed that cause."""
+_FIXED_WEIGHT = 0.5
+"""The same weight if only the fix for the cause worked. It is lower, because a restart fixes many different causes."""
+_MIN_ANOMALY_SCORE = 0.5
 """The minimum score for an anomaly to be stored as a symptom."""
 
 
 def symptoms_of(anomalies: Iterable[Anomaly], alerts: Iterable[Alert]) -> tuple[str, ...]:
     """Return an incident's symptoms: its alerts, and the name, service and direction of each abnormal metric."""
-    seen = [f"{each.metric} {each.direction} at {each.service}" for each in anomalies if each.score >= _CLEAR]
-    told = [f"alert {each.name}" + (f" at {each.service}" if each.service else "") for each in alerts]
-    return tuple(sorted({*seen, *told}))
+    symptoms = {
+        f"{each.metric} {each.direction} at {each.service}" for each in anomalies if each.score >= _MIN_ANOMALY_SCORE
+    }
+    for alert in alerts:
+        symptoms.add(f"alert {alert.name} at {alert.service}" if alert.service else f"alert {alert.name}")
+    return tuple(sorted(symptoms))
 
 
 def similar(symptoms: Sequence[str], memories: Sequence[Memory], limit: int = LIMIT) -> tuple[Similar, ...]:
@@ -46,24 +47,25 @@ def similar(symptoms: Sequence[str], memories: Sequence[Memory], limit: int = LI
 
     `memories` must be sorted from oldest to newest.
     """
-    known = Counter(symptom for each in memories for symptom in set(each.remembered.symptoms))
+    incident_counts = Counter(symptom for memory in memories for symptom in set(memory.remembered.symptoms))
 
-    def weight(symptom: str) -> float:
-        return 1.0 + math.log((1 + len(memories)) / (1 + known[symptom]))
+    def total_weight(some_symptoms: frozenset[str]) -> float:
+        # The symptoms are sorted, so that rounding does not depend on the order of a set.
+        return sum(1.0 + math.log((1 + len(memories)) / (1 + incident_counts[each])) for each in sorted(some_symptoms))
 
-    now = frozenset(symptoms)
-    found: list[tuple[float, int, Memory]] = []
-    for place, each in enumerate(memories):
-        then = frozenset(each.remembered.symptoms)
-        whole = sum(weight(symptom) for symptom in sorted(now | then))
-        likeness = sum(weight(symptom) for symptom in sorted(now & then)) / whole if whole else 0.0
-        if likeness >= ALIKE:
-            found.append((round(min(1.0, likeness), 4), place, each))
-    found.sort(key=lambda entry: (-entry[0], -entry[1]))
-    return tuple(Similar(memory=memory, likeness=likeness) for likeness, _, memory in found[:limit])
+    current = frozenset(symptoms)
+    matches: list[tuple[float, Memory]] = []
+    for memory in reversed(memories):
+        past = frozenset(memory.remembered.symptoms)
+        union_weight = total_weight(current | past)
+        likeness = total_weight(current & past) / union_weight if union_weight else 0.0
+        if likeness >= MIN_SIMILARITY:
+            matches.append((round(min(1.0, likeness), 4), memory))
+    matches.sort(key=lambda match: -match[0])
+    return tuple(Similar(memory=memory, likeness=likeness) for likeness, memory in matches[:limit])
 
 
-def recall(found: Sequence[Similar], kind: ProvenanceKind) -> Recalled:
+def recall(incidents: Sequence[Similar], kind: ProvenanceKind) -> Recalled:
     """Return the evidence that similar incidents provide about causes and actions.
 
     A cause that has not occurred in any stored incident gets no evidence for or against it, so that new causes are not
@@ -73,40 +75,54 @@ def recall(found: Sequence[Similar], kind: ProvenanceKind) -> Recalled:
         kind: The kind of environment in which the incidents happened.
     """
     return Recalled(
-        similar=tuple((each.memory.remembered.id, each.likeness) for each in found),
-        testimony=tuple(_testimony(found, kind)),
-        experience=tuple(_experience(found, kind)),
+        similar=tuple((each.memory.remembered.id, each.likeness) for each in incidents),
+        testimony=tuple(_testimony(incidents, kind)),
+        experience=tuple(_experience(incidents, kind)),
     )
 
 
-def _testimony(found: Sequence[Similar], kind: ProvenanceKind) -> Iterable[Witness]:
-    known = [each for each in found if each.memory.known]
-    refuting = [each for each in found if each.memory.refuted is not None]
-    named = dict.fromkeys([*(each.memory.cause for each in known), *(each.memory.refuted for each in refuting)])
-    for cause in named:
-        alike = [each for each in known if each.memory.cause == cause]
-        other = [each for each in known if each.memory.cause != cause]
-        against = [each for each in refuting if each.memory.refuted == cause and cause is not None]
-        weighed = math.log((1.0 + _sum(alike)) / (1.0 + _sum(other) + _sum(against)))
-        weight = round(max(-CAP, min(CAP, weighed)), 4)
-        if weight == 0.0:
-            continue
-        what = f"This was the cause in {len(alike)} of {len(known)} similar incidents with a known cause"
-        if not known:
-            what = "No similar incident is known to have had this cause"
-        if against:
-            what += f". It was diagnosed in {len(against)}, but the fix did not work there"
-        told = alike or against or other
-        yield Witness(cause=cause, evidence=_evidence(what, weight, [*told], cause, kind))
+def _testimony(incidents: Sequence[Similar], kind: ProvenanceKind) -> Iterable[Witness]:
+    known = [each for each in incidents if each.memory.known]
+    refuting = [each for each in incidents if each.memory.refuted is not None]
+    causes = dict.fromkeys([*(each.memory.cause for each in known), *(each.memory.refuted for each in refuting)])
+    for cause in causes:
+        refutations = [each for each in refuting if each.memory.refuted == cause]
+        if witness := _witness(cause, known, refutations, kind):
+            yield witness
 
 
-def _experience(found: Sequence[Similar], kind: ProvenanceKind) -> Iterable[Experience]:
-    done: dict[Tried, list[Similar]] = {}
-    for each in found:
+def _witness(
+    cause: Cause | None, known: Sequence[Similar], refutations: Sequence[Similar], kind: ProvenanceKind
+) -> Witness | None:
+    """Return the evidence about one cause, or None if the incidents for it and against it cancel out.
+
+    Args:
+        known: The similar incidents whose cause is known.
+        refutations: The similar incidents in which this cause was diagnosed, but its fix did not work.
+    """
+    same_cause = [each for each in known if each.memory.cause == cause]
+    other_cause = [each for each in known if each.memory.cause != cause]
+    log_odds = math.log((1.0 + _support(same_cause)) / (1.0 + _support(other_cause) + _support(refutations)))
+    weight = round(max(-CAP, min(CAP, log_odds)), 4)
+    if weight == 0.0:
+        return None
+    if known:
+        what = f"This was the cause in {len(same_cause)} of {len(known)} similar incidents with a known cause"
+    else:
+        what = "No similar incident is known to have had this cause"
+    if refutations:
+        what += f". It was diagnosed in {len(refutations)}, but the fix did not work there"
+    sources = same_cause or refutations or other_cause
+    return Witness(cause=cause, evidence=_evidence(what, weight, sources, cause, kind))
+
+
+def _experience(incidents: Sequence[Similar], kind: ProvenanceKind) -> Iterable[Experience]:
+    by_action: dict[Tried, list[Similar]] = {}
+    for each in incidents:
         tried = each.memory.remembered.tried
         if tried is not None and each.memory.remembered.proof != "open":
-            done.setdefault(tried, []).append(each)
-    for tried, cases in done.items():
+            by_action.setdefault(tried, []).append(each)
+    for tried, cases in by_action.items():
         failed = [each for each in cases if each.memory.remembered.proof == "refuted"]
         proven = len(cases) - len(failed)
         what = (
@@ -123,19 +139,23 @@ def _experience(found: Sequence[Similar], kind: ProvenanceKind) -> Iterable[Expe
 
 
 def _evidence(
-    what: str, weight: float, told_by: Sequence[Similar], cause: Cause | None, kind: ProvenanceKind
+    what: str, weight: float, sources: Sequence[Similar], cause: Cause | None, kind: ProvenanceKind
 ) -> Evidence:
-    named = ", ".join(f"{each.memory.remembered.id} ({each.likeness:.0%} similar)" for each in told_by)
-    latest: datetime = max(each.memory.remembered.outcome.ended_at for each in told_by)
+    references = ", ".join(f"{each.memory.remembered.id} ({each.likeness:.0%} similar)" for each in sources)
+    latest: datetime = max(each.memory.remembered.outcome.ended_at for each in sources)
     return Evidence(
         signal="memory",
-        what=f"{what}: {named}.",
+        what=f"{what}: {references}.",
         when=latest,
         service=cause.service if cause is not None else None,
         weight=weight,
-        provenance=Provenance(kind=kind, source="memory of incidents", reason=named),
+        provenance=Provenance(kind=kind, source="memory of incidents", reason=references),
     )
 
 
-def _sum(incidents: Sequence[Similar]) -> float:
-    return sum(each.likeness * (_TOLD if each.memory.correction is not None else _MENDED) for each in incidents)
+def _support(incidents: Sequence[Similar]) -> float:
+    return sum(each.likeness * _weight_of_outcome(each.memory) for each in incidents)
+
+
+def _weight_of_outcome(memory: Memory) -> float:
+    return _CONFIRMED_WEIGHT if memory.correction is not None else _FIXED_WEIGHT

@@ -80,14 +80,14 @@ def patterns(memories: Sequence[Memory]) -> tuple[Pattern, ...]:
     for each in memories:
         cause = each.cause if each.known else each.remembered.suspected
         grouped.setdefault((cause, each.remembered.tried), []).append(each)
-    found = [_pattern(cause, tried, group) for (cause, tried), group in grouped.items()]
-    return tuple(sorted(found, key=lambda each: (-each.count, str(each.cause), str(each.tried))))
+    unsorted_patterns = [_pattern(cause, tried, group) for (cause, tried), group in grouped.items()]
+    return tuple(sorted(unsorted_patterns, key=lambda each: (-each.count, str(each.cause), str(each.tried))))
 
 
 def _pattern(cause: Cause | None, tried: Tried | None, group: Sequence[Memory]) -> Pattern:
     proofs = [each.remembered.proof for each in group]
-    repaired = [each.remembered.outcome.mttr_seconds for each in group]
-    times = [seconds for seconds in repaired if seconds is not None]
+    recovery_times = [each.remembered.outcome.mttr_seconds for each in group]
+    times = [seconds for seconds in recovery_times if seconds is not None]
     return Pattern(
         cause=cause,
         tried=tried,
@@ -115,7 +115,7 @@ def _reliability(voter: Voter, memories: Sequence[Memory]) -> Reliability:
             judged.append((vote.was_for == (proof == "proven"), vote.confidence))
     held = sum(right for right, _ in judged)
     low, high = wilson_interval(held, len(judged)) if judged else (0.0, 1.0)
-    brier = math.fsum((sure - right) ** 2 for right, sure in judged) / len(judged) if judged else None
+    brier = math.fsum((confidence - right) ** 2 for right, confidence in judged) / len(judged) if judged else None
     return Reliability(voter=voter, judged=len(judged), held=held, low=low, high=high, brier=brier)
 
 
@@ -125,28 +125,32 @@ def calibration(memories: Sequence[Memory], window: int = WINDOW) -> tuple[Calib
     A diagnosed cause is correct if a person confirmed it or its fix worked. It is wrong if a person identified another
     cause or the action was rolled back. Other incidents are excluded.
     """
-    judged = [(each.remembered.stated, right) for each in memories if (right := _right(each)) is not None]
-    pairs = [(stated, float(right)) for stated, right in judged if stated is not None]
-    points: list[Calibration] = []
-    for start in range(0, len(pairs), window):
-        part = pairs[start : start + window]
-        share = math.fsum(right for _, right in part) / len(part)
-        points.append(
-            Calibration(
-                first=start + 1,
-                last=start + len(part),
-                stated=math.fsum(stated for stated, _ in part) / len(part),
-                right=share,
-                brier=math.fsum((stated - right) ** 2 for stated, right in part) / len(part),
-                base_brier=share * (1.0 - share),
-            )
-        )
-    return tuple(points)
+    predictions: list[tuple[float, float]] = []
+    for memory in memories:
+        was_right = _leading_cause_was_right(memory)
+        if was_right is not None and memory.remembered.stated is not None:
+            predictions.append((memory.remembered.stated, float(was_right)))
+    starts = range(0, len(predictions), window)
+    return tuple(_calibration_of(predictions[start : start + window], first=start + 1) for start in starts)
 
 
-def _right(memory: Memory) -> bool | None:
+def _calibration_of(predictions: Sequence[tuple[float, float]], first: int) -> Calibration:
+    """Summarise some pairs of a stated probability and an outcome, which is 1 if the cause was right and else 0."""
+    count = len(predictions)
+    share_right = math.fsum(outcome for _, outcome in predictions) / count
+    return Calibration(
+        first=first,
+        last=first + count - 1,
+        stated=math.fsum(stated for stated, _ in predictions) / count,
+        right=share_right,
+        brier=math.fsum((stated - outcome) ** 2 for stated, outcome in predictions) / count,
+        base_brier=share_right * (1.0 - share_right),
+    )
+
+
+def _leading_cause_was_right(memory: Memory) -> bool | None:
     leading = memory.remembered.leading
-    if leading is None or memory.remembered.stated is None:
+    if leading is None:
         return None
     if memory.known:
         return leading == memory.cause

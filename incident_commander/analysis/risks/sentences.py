@@ -9,7 +9,7 @@ import numpy as np
 from ...domain.risk import Capacity, Risk, RiskKind
 from ...domain.telemetry import Change
 from ...domain.texts.wording import counted, quantity
-from .growth import DAY, Growth
+from .steady_growth import DAY, Growth
 
 ADVICE: dict[RiskKind, str] = {
     "disk": "Find out what is writing to the disk. Delete or rotate that data, or enlarge the volume.",
@@ -36,27 +36,19 @@ _OUTCOMES: dict[RiskKind, str] = {
 _EXPIRING = {"certificate": "cert|ssl|tls|x509", "licence": "licen[cs]e", "token": "token", "domain": "domain"}
 _COUNTED = {"descriptors": "descriptor", "connections": "connection", "inodes": "inode", "credits": "credit"}
 _UNITS = (("day", DAY), ("hour", 3600.0), ("minute", 60.0), ("second", 1.0))
+_MIN_UNITS = 3
+"""A duration is given in a unit that fits this many times, so that rounding does not distort it much."""
 
 
 def headline(risk: Risk, now: datetime) -> str:
     """Return the sentence that says what will happen and when, counted from `now`."""
     if risk.defect is not None:
         return risk.what
-    thing = next((name for name, words in _EXPIRING.items() if re.search(words, risk.metric.lower())), risk.metric)
+    thing = _expiring_thing(risk.metric)
     if risk.has_expired:
         return f"{risk.service}'s {thing} expired {_span((now - risk.expected_at).total_seconds())} ago."
     outcome = _OUTCOMES[risk.kind].format(service=risk.service, metric=risk.metric, thing=thing)
-    earliest, expected = ((each - now).total_seconds() for each in (risk.earliest, risk.expected_at))
-    latest = expected if risk.latest is None else (risk.latest - now).total_seconds()
-    if latest < 1:
-        return f"{outcome} at any moment, if that has not happened already."
-    name, size = _unit(latest)
-    low, high = round(earliest / size), round(latest / size)
-    if risk.latest is None:
-        return f"{outcome} in about {counted(high, name)}, or possibly much later."
-    if low < 1:
-        return f"{outcome} within {counted(high, name)}."
-    return f"{outcome} in {f'{low} to ' if low < high else ''}{counted(high, name)}."
+    return f"{outcome} {_time_left(risk, now)}."
 
 
 def expiry_evidence(expires_at: datetime, left_at_renewal: float | None, *, has_expired: bool = False) -> str:
@@ -68,40 +60,78 @@ def expiry_evidence(expires_at: datetime, left_at_renewal: float | None, *, has_
 
 
 def growth_evidence(
-    capacity: Capacity, growth: Growth, began: datetime, now: datetime, changes: Sequence[Change], restarts: int
+    capacity: Capacity, growth: Growth, *, began: datetime, now: datetime, changes: Sequence[Change], restarts: int
 ) -> str:
     """Describe how fast a resource is being used up, and since when. A release at that time is named."""
-    name, size = _unit(max(1.0, (growth.times[-1] - growth.times[0]) / 2))
-    rate = quantity(amount := float(f"{growth.rate * size:.2g}"), capacity.series.unit).replace(
-        "%", " percentage points"
-    )
-    if capacity.series.unit == "count" and (noun := _COUNTED.get(capacity.kind)):
-        rate = f"about {counted(round(amount), noun)}" if amount >= 1 else f"about {rate} {noun}s"
-    subject = "Usage has grown" if capacity.direction == "above" else "The amount that is left has fallen"
-    pace = f"{subject} by {rate} {'an' if name == 'hour' else 'a'} {name}"
+    pace = _pace(capacity, growth)
     if restarts:
         return f"{pace}. It has already reached the limit and dropped again {counted(restarts, 'time')}."
-    slack = timedelta(seconds=max(float(np.diff(growth.times).max()), 0.5 * growth.block_seconds))
-    releases = [
-        each
-        for each in changes
-        if each.kind == "deploy" and each.service == capacity.series.service and abs(each.at - began) <= slack
-    ]
-    if not releases or began.timestamp() < capacity.series.timestamps[0] + 1:
-        return f"{pace} for the last {_span((now - began).total_seconds())}."
-    release = min(releases, key=lambda each: abs(each.at - began))
-    if release.at.date() == now.date():
-        return f"{pace} since the release at {release.at:%H:%M} UTC ({release.reference})."
-    is_this_week = (now.date() - release.at.date()).days < 7
-    when = f"{release.at:%A}'s release" if is_this_week else f"the release on {release.at:%Y-%m-%d}"
-    return f"{pace} since {when} ({release.reference})."
+    if release := _release_at_start(capacity, growth, began, changes):
+        return f"{pace} since {_release_phrase(release, now)} ({release.reference})."
+    return f"{pace} for the last {_span((now - began).total_seconds())}."
+
+
+def _expiring_thing(metric: str) -> str:
+    for thing, pattern in _EXPIRING.items():
+        if re.search(pattern, metric.lower()):
+            return thing
+    return metric
+
+
+def _time_left(risk: Risk, now: datetime) -> str:
+    """Return a phrase such as `in 3 to 5 hours`."""
+    latest_seconds = ((risk.latest or risk.expected_at) - now).total_seconds()
+    if latest_seconds < 1:
+        return "at any moment, if that has not happened already"
+    unit, unit_seconds = _unit(latest_seconds)
+    earliest = round((risk.earliest - now).total_seconds() / unit_seconds)
+    latest = round(latest_seconds / unit_seconds)
+    if risk.latest is None:
+        return f"in about {counted(latest, unit)}, or possibly much later"
+    if earliest < 1:
+        return f"within {counted(latest, unit)}"
+    if earliest < latest:
+        return f"in {earliest} to {counted(latest, unit)}"
+    return f"in {counted(latest, unit)}"
+
+
+def _pace(capacity: Capacity, growth: Growth) -> str:
+    """Return a clause such as `Usage has grown by 2 GB an hour`."""
+    unit, unit_seconds = _unit(max(1.0, (growth.times[-1] - growth.times[0]) / 2))
+    amount = float(f"{growth.rate * unit_seconds:.2g}")
+    amount_text = quantity(amount, capacity.series.unit).replace("%", " percentage points")
+    if capacity.series.unit == "count" and (noun := _COUNTED.get(capacity.kind)):
+        amount_text = f"about {counted(round(amount), noun)}" if amount >= 1 else f"about {amount_text} {noun}s"
+    subject = "Usage has grown" if capacity.direction == "above" else "The amount that is left has fallen"
+    article = "an" if unit == "hour" else "a"
+    return f"{subject} by {amount_text} {article} {unit}"
+
+
+def _release_at_start(capacity: Capacity, growth: Growth, began: datetime, changes: Sequence[Change]) -> Change | None:
+    """Return the release of the resource's service that is closest to the start of the growth, if one is close."""
+    began_before_history = began.timestamp() < capacity.series.timestamps[0] + 1
+    if began_before_history:
+        return None
+    tolerance = timedelta(seconds=max(float(np.diff(growth.times).max()), growth.block_seconds / 2))
+    releases = [change for change in changes if change.kind == "deploy" and change.service == capacity.series.service]
+    close_releases = [release for release in releases if abs(release.at - began) <= tolerance]
+    return min(close_releases, key=lambda release: abs(release.at - began), default=None)
+
+
+def _release_phrase(release: Change, now: datetime) -> str:
+    age = now.date() - release.at.date()
+    if age.days == 0:
+        return f"the release at {release.at:%H:%M} UTC"
+    if age < timedelta(weeks=1):
+        return f"{release.at:%A}'s release"
+    return f"the release on {release.at:%Y-%m-%d}"
 
 
 def _unit(seconds: float) -> tuple[str, float]:
     """Return the largest unit that fits into a duration at least three times."""
-    return next((unit for unit in _UNITS if seconds >= 3 * unit[1]), _UNITS[-1])
+    return next((unit for unit in _UNITS if seconds >= _MIN_UNITS * unit[1]), _UNITS[-1])
 
 
 def _span(seconds: float) -> str:
-    name, size = _unit(seconds)
-    return counted(round(seconds / size), name)
+    unit, unit_seconds = _unit(seconds)
+    return counted(round(seconds / unit_seconds), unit)

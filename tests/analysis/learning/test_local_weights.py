@@ -4,8 +4,8 @@ import pytest
 
 from incident_commander.analysis.learning.fitting import Example
 from incident_commander.analysis.learning.local_weights import (
-    MOST_ROWS,
-    MOST_RULES,
+    MAX_ROWS,
+    MAX_RULES,
     learn_weights,
     likeliest_rows,
     taught_rules,
@@ -37,7 +37,7 @@ def test_more_labels_move_a_weight_further_but_never_beyond_half_or_twice() -> N
 def test_only_a_few_weights_change() -> None:
     start = {f"rule_{number}": 0.1 + number / 100 for number in range(30)}
     rows = (Row("orders", "overload", dict.fromkeys(start, 1.0), -9.0), Row(None, "unknown", {}, 0.0))
-    assert len(learn_weights([Example(rows, "orders")], start)) == MOST_RULES
+    assert len(learn_weights([Example(rows, "orders")], start)) == MAX_RULES
 
 
 def test_without_examples_nothing_changes() -> None:
@@ -54,4 +54,4 @@ def test_a_label_is_credited_only_with_the_changes_that_it_asked_for() -> None:
 def test_of_a_large_diagnosis_the_likeliest_rows_and_no_cause_are_stored() -> None:
     rows = [Row(None, "unknown", {}, -5.0), *(Row(f"s{n}", "overload", {"busy": n / 1000}, 0.0) for n in range(1000))]
     kept = likeliest_rows(rows, START)
-    assert (len(kept), kept[0].service, kept[1].service) == (MOST_ROWS, None, "s999")
+    assert (len(kept), kept[0].service, kept[1].service) == (MAX_ROWS, None, "s999")

@@ -3,7 +3,7 @@
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.learning.similar_incidents import ALIKE, CAP, LIMIT, recall, similar
+from incident_commander.analysis.learning.similar_incidents import CAP, LIMIT, MIN_SIMILARITY, recall, similar
 from incident_commander.domain.memory import NOTHING_RECALLED, Cause, Memory, Proof, Recalled
 
 from ..memories import LEAK, LOOKS, OVERLOAD, RESTART, remembered, told
@@ -28,7 +28,7 @@ def test_the_more_alike_comes_first_and_what_is_not_alike_does_not_come() -> Non
     found = similar(LOOKS, (other, part, same))
     assert [each.memory.remembered.id for each in found] == ["same", "part"]
     assert found[0].likeness == 1.0
-    assert found[1].likeness >= ALIKE
+    assert found[1].likeness >= MIN_SIMILARITY
 
 
 def test_what_all_incidents_show_counts_less_than_what_few_do() -> None:
