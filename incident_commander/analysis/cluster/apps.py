@@ -1,7 +1,7 @@
 """Groups the pods of a cluster by the workload that runs them."""
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
@@ -68,35 +68,66 @@ class App:
             return self.owner.counts[0], ready if self.pods else self.owner.counts[1]
         return len(active), ready
 
+    @property
+    def desired_pods(self) -> int:
+        """The number of pods that should be running."""
+        return self.counts[0]
+
+    @property
+    def ready_pods(self) -> int:
+        """The number of pods that are ready."""
+        return self.counts[1]
+
 
 def apps_in(state: ClusterState) -> list[App]:
     """Return every workload and every group of pods without a workload, sorted by namespace and name."""
-    plain = replace(state, names={})
+    unaliased = replace(state, names={})  # its `service` method returns the names that Kubernetes uses
+    apps = _workloads(state, unaliased)
+    _attach_revisions(apps.values(), state)
+    by_uid = _by_controller_uid(apps.values())
+    for pod in state.of(Pod):
+        controller = pod.owner
+        app = by_uid.get(controller.uid) if controller else None
+        if app is None:
+            name = unaliased.service(pod)
+            app = apps.setdefault((pod.namespace, name), App(name, state.service(pod), pod))
+        app.pods.append(pod)
+    return [apps[key] for key in sorted(apps)]
+
+
+def _workloads(state: ClusterState, unaliased: ClusterState) -> dict[tuple[str, str], App]:
+    """Return the workloads without their pods, keyed by namespace and name."""
     apps: dict[tuple[str, str], App] = {}
     owners: list[Job | Workload] = [*sorted(state.of(Job), key=lambda job: job.created), *state.of(Workload)]
     for owner in owners:
-        name = plain.service(owner)
+        name = unaliased.service(owner)
         apps[owner.namespace, name] = App(name, state.service(owner), owner)
     for owner in _managed(state):
         # With the workloadRef of an Argo Rollout, a Deployment of the same name only holds the template.
-        if (same := apps.get((owner.namespace, owner.name))) is None or not same.counts[0]:
+        namesake = apps.get((owner.namespace, owner.name))
+        if namesake is None or not namesake.desired_pods:
             apps[owner.namespace, owner.name] = App(owner.name, state.service(owner), owner)
-    stored: defaultdict[str, list[StoredRevision]] = defaultdict(list)
+    return apps
+
+
+def _attach_revisions(apps: Iterable[App], state: ClusterState) -> None:
+    by_owner: defaultdict[str, list[StoredRevision]] = defaultdict(list)
     for revision in state.of(StoredRevision):
-        stored[revision.owner.uid if revision.owner else ""].append(revision)
+        if revision.owner:
+            by_owner[revision.owner.uid].append(revision)
+    for app in apps:
+        if app.owner.metadata.uid:
+            app.stored = by_owner[app.owner.metadata.uid]
+
+
+def _by_controller_uid(apps: Iterable[App]) -> dict[str, App]:
+    """Return the workloads, keyed by the UID of each object that may control their pods."""
     by_uid: dict[str, App] = {}
-    for app in apps.values():
-        if uid := app.owner.metadata.uid:
-            app.stored = stored[uid]
-            by_uid |= dict.fromkeys((uid, *(each.metadata.uid for each in app.stored)), app)
-    for pod in state.of(Pod):
-        controller = pod.owner
-        known = by_uid.get(controller.uid) if controller else None
-        if known is None:
-            name = plain.service(pod)
-            known = apps.setdefault((pod.namespace, name), App(name, state.service(pod), pod))
-        known.pods.append(pod)
-    return [apps[key] for key in sorted(apps)]
+    for app in apps:
+        if app.owner.metadata.uid:
+            for controller in (app.owner, *app.stored):
+                by_uid[controller.metadata.uid] = app
+    return by_uid
 
 
 def _managed(state: ClusterState) -> Iterator[Managed]:
@@ -105,17 +136,17 @@ def _managed(state: ClusterState) -> Iterator[Managed]:
     for each in state.of(ReplicaSet):
         if each.owner and each.owner.kind not in KINDS:
             owned[each.namespace, each.owner].append(each)
-    for (namespace, controller), sets in owned.items():
-        newest = max(sets, key=lambda each: (bool(each.spec.replicas), each.created))
-        first = min(each.created for each in sets)
+    for (namespace, controller), replica_sets in owned.items():
+        newest = max(replica_sets, key=lambda each: (bool(each.spec.replicas), each.created))
+        created_at = min(each.created for each in replica_sets)
         metadata = ManagedMetadata(
-            name=controller.name, namespace=namespace, uid=controller.uid, creationTimestamp=first
+            name=controller.name, namespace=namespace, uid=controller.uid, creationTimestamp=created_at
         )
-        wanted = sum(each.spec.replicas or 0 for each in sets)
+        desired = sum(each.spec.replicas or 0 for each in replica_sets)
         status = WorkloadStatus(
-            replicas=sum(each.status.replicas for each in sets),
-            readyReplicas=sum(each.status.ready_replicas for each in sets),
+            replicas=sum(each.status.replicas for each in replica_sets),
+            readyReplicas=sum(each.status.ready_replicas for each in replica_sets),
             updatedReplicas=newest.status.replicas,
         )
-        spec = WorkloadSpec(template=newest.spec.template, replicas=wanted, selector=newest.spec.selector)
+        spec = WorkloadSpec(template=newest.spec.template, replicas=desired, selector=newest.spec.selector)
         yield Managed(metadata=metadata, spec=spec, status=status, controller=controller)

@@ -1,20 +1,33 @@
 """Compares failing pods with the pods that work."""
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from datetime import timedelta
 
 from ...domain.cluster import Container, Node, Pod, Workload
 from ...domain.cluster.revisions import history
 from ...domain.texts.wording import listed
 from .apps import App
+from .failing_pods import has_just_ended
 from .node_agents import missing_agents
 from .provisioning import ARCHITECTURE, ZONE
-from .troubles import has_just_ended
 from .view import Cluster
 
-_APART = timedelta(minutes=10)
-"""The least time between the newest healthy pod and the oldest failing pod for age to distinguish them."""
-_STARTED = timedelta(minutes=5)
+_MIN_AGE_GAP = timedelta(minutes=10)
+"""The minimum time between the newest healthy pod and the oldest failing pod for age to distinguish them."""
+_MAX_STARTUP_TIME = timedelta(minutes=5)
+"""A pod that became unready later than this after it was scheduled is assumed to have been ready in between."""
+_MIN_PODS_TO_BLAME_LOCATION = 2
+"""One failing pod is nearly always alone on its node, and often in its zone, so its location proves nothing."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Trait:
+    """A property in which pods can differ. `read` returns an empty string if a pod's value is unknown."""
+
+    phrase: str
+    read: Callable[[Pod], str]
+    min_failing_pods: int = 1
 
 
 def healthy_pods(app: App, cluster: Cluster) -> list[Pod]:
@@ -25,9 +38,11 @@ def healthy_pods(app: App, cluster: Cluster) -> list[Pod]:
 
 def was_ready(pod: Pod) -> bool:
     """Return whether a pod that is not ready was ready earlier, which shows that its readiness probe can pass."""
-    scheduled, unready = pod.status.condition("PodScheduled", "True"), pod.status.condition("Ready", "False")
-    placed, failed = scheduled and scheduled.last_transition_time, unready and unready.last_transition_time
-    return bool(placed and failed and failed - placed > _STARTED)
+    scheduled = pod.status.condition("PodScheduled", "True")
+    unready = pod.status.condition("Ready", "False")
+    if not (scheduled and scheduled.last_transition_time and unready and unready.last_transition_time):
+        return False
+    return unready.last_transition_time - scheduled.last_transition_time > _MAX_STARTUP_TIME
 
 
 def twins_of(container: Container, pods: list[Pod]) -> list[Container]:
@@ -49,22 +64,43 @@ def difference(apps: list[App], cluster: Cluster) -> str:
     failing = [pod for app in apps for pod in app.pods if pod.is_active and not pod.ready]
     if not healthy or not failing:
         return ""
+    for trait in _traits(apps, cluster):
+        if sentence := _difference_in(trait, failing, healthy, cluster):
+            return sentence
+    return _difference_in_age(failing, healthy)
+
+
+def _traits(apps: list[App], cluster: Cluster) -> list[_Trait]:
     owner = apps[0].owner
     revisions = history(owner, apps[0].stored)[::-1] if len(apps) == 1 and isinstance(owner, Workload) else []
-    # One failing pod is nearly always alone on its node, and often in its zone.
-    traits: list[tuple[str, int, Callable[[Pod], str]]] = [
-        ("of revision", 1, lambda pod: next((str(each.number) for each in revisions if each.made(pod)), "")),
-        ("on the architecture", 1, lambda pod: label_of(pod, ARCHITECTURE, cluster)),
-        ("on node", 2, lambda pod: pod.spec.node_name),
-        ("in zone", 2, lambda pod: label_of(pod, ZONE, cluster)),
+
+    def revision_of(pod: Pod) -> str:
+        return next((str(revision.number) for revision in revisions if revision.made(pod)), "")
+
+    return [
+        _Trait("of revision", revision_of),
+        _Trait("on the architecture", lambda pod: label_of(pod, ARCHITECTURE, cluster)),
+        _Trait("on node", lambda pod: pod.spec.node_name, _MIN_PODS_TO_BLAME_LOCATION),
+        _Trait("in zone", lambda pod: label_of(pod, ZONE, cluster), _MIN_PODS_TO_BLAME_LOCATION),
     ]
-    for words, fewest, trait in traits:
-        bad, good = set(map(trait, failing)), set(map(trait, healthy))
-        if len(failing) >= fewest and len(bad) == 1 and bad.isdisjoint(good) and all(bad | good):
-            others = f"those {words} {listed(sorted(good))}" if len(good) == 1 else "the others"
-            missing = missing_agents(min(bad), healthy, cluster) if words == "on node" else ""
-            return f"Only the pods {words} {min(bad)} fail, and {others} are healthy. {missing}".strip()
+
+
+def _difference_in(trait: _Trait, failing: list[Pod], healthy: list[Pod], cluster: Cluster) -> str:
+    """Return a sentence if all failing pods have one value of a trait that no healthy pod has."""
+    failing_values = {trait.read(pod) for pod in failing}
+    healthy_values = {trait.read(pod) for pod in healthy}
+    if len(failing) < trait.min_failing_pods or len(failing_values) != 1:
+        return ""
+    (value,) = failing_values
+    if value in healthy_values or "" in failing_values | healthy_values:
+        return ""
+    others = f"those {trait.phrase} {listed(sorted(healthy_values))}" if len(healthy_values) == 1 else "the others"
+    missing = missing_agents(value, healthy, cluster) if trait.phrase == "on node" else ""
+    return f"Only the pods {trait.phrase} {value} fail, and {others} are healthy. {missing}".strip()
+
+
+def _difference_in_age(failing: list[Pod], healthy: list[Pod]) -> str:
     first = min(pod.created for pod in failing)
-    if first - max(pod.created for pod in healthy) > _APART:
+    if first - max(pod.created for pod in healthy) > _MIN_AGE_GAP:
         return f"Only the pods that were created at or after {first:%H:%M} UTC fail, and the older ones are healthy."
     return ""

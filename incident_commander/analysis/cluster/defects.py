@@ -5,22 +5,19 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from ...domain.base import ServiceName
-from ...domain.cluster import ClusterState, Workload
+from ...domain.cluster import ClusterState
 from ...domain.findings import Defect
 from ...domain.telemetry import LogRecord
-from ...domain.texts.wording import listed
 from ..call_graph import reached_from
 from ..defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
-from .apps import App
 from .checks import CHECKS
 from .checks.control_plane import is_component
 from .checks.operators import with_reports
 from .contrast import difference
-from .kubectl import on
+from .failing_pods import FailingPods
 from .operators import Key, Operators
-from .rollouts import BadRollout, introduced_by
-from .safety import describe, made_safe, source_of
-from .troubles import Trouble
+from .rollouts import introduced_by, with_rollback
+from .safety import made_safe
 from .view import Cluster
 
 _CONNECTED = timedelta(hours=1)
@@ -52,9 +49,11 @@ class Cause:
     @property
     def is_covered(self) -> bool:
         """Whether the workload still has its desired number of ready pods, and only additional pods are failing."""
-        app, troubles = self.finding.app, self.finding.explains
-        is_about_new_pods = self.defect.check == "refused_pods" or (troubles and not any(t.pod.ready for t in troubles))
-        return bool(app and is_about_new_pods and len(self.affected) == 1 and app.counts[1] >= app.counts[0] > 0)
+        app, failing_pods = self.finding.app, self.finding.explains
+        is_about_new_pods = self.defect.check == "refused_pods" or (
+            failing_pods and not any(t.pod.ready for t in failing_pods)
+        )
+        return bool(app and is_about_new_pods and len(self.affected) == 1 and app.ready_pods >= app.desired_pods > 0)
 
 
 def defects_in(state: ClusterState, logs: Sequence[LogRecord] = (), *, latent: bool = False) -> tuple[Defect, ...]:
@@ -103,7 +102,7 @@ def causes_in(cluster: Cluster) -> list[Cause]:
 
 def _findings(cluster: Cluster) -> Iterator[tuple[str, Finding]]:
     """Yield the findings of all checks, skipping those about pods that an earlier check has already explained."""
-    explained: set[Trouble] = set()
+    explained: set[FailingPods] = set()
     operators, quoted = cluster.index(Operators), set[Key]()
     for check, finding in ((each, found) for each in CHECKS for found in each(cluster)):
         is_explained = finding.explains and explained.issuperset(finding.explains)
@@ -118,7 +117,7 @@ def _findings(cluster: Cluster) -> Iterator[tuple[str, Finding]]:
 def _with_control_plane(finding: Finding) -> Finding:
     """Make a finding concern the whole cluster if it is about a component of Kubernetes that has no ready pod."""
     app = finding.app
-    if not app or not is_component(app) or app.counts[1]:
+    if not app or not is_component(app) or app.ready_pods:
         return finding
     what = f"The cluster's DNS is down: {finding.what}" if "dns" in app.name else finding.what
     return replace(
@@ -150,39 +149,26 @@ def _cause(group: list[tuple[str, Finding]], near: frozenset[ServiceName], clust
     )
     affected = frozenset(name for _, each in group for name in _affected(each))
     finding = replace(finding, certainty=max(each.certainty for _, each in group))
-    apps = [*dict.fromkeys(trouble.app for _, each in group for trouble in each.explains)]
+    apps = [*dict.fromkeys(failing.app for _, each in group for failing in each.explains)]
     if finding.is_symptom and apps and (differs := difference(apps, cluster)):
         finding = replace(finding, what=f"{finding.what} {differs}")
     about = finding.about or (finding.app.owner if finding.app else None)
     defect = Defect(
-        service=finding.service, fault=finding.fault, check=check, cluster=cluster.state.name,
-        object=f"{about.kind} {about.path}" if about else finding.name, what=finding.what, fix=finding.fix,
-        command=finding.command, since=finding.since, affected=_listed(affected),
-    )  # fmt: skip
-    if finding.app and finding.certainty > LATENT and (rollout := introduced_by(finding, cluster)):
-        defect = _with_rollback(defect, finding, finding.app, rollout)
-    return Cause(defect, replace(finding, aspect=None), affected)  # a lambda could not be pickled
-
-
-def _with_rollback(defect: Defect, finding: Finding, app: App, rollout: BadRollout) -> Defect:
-    """Return a defect whose fix is to undo the rollout that introduced it."""
-    bad, good, owner = rollout.bad, rollout.good, app.owner
-    undo = f"Roll back {app.name} to revision {good.number}, because revision {bad.number} caused the problem."
-    if later := [str(each.number) for each in rollout.later]:
-        undo += f" This also undoes the later revision{'s' * (len(later) > 1)} {listed(later)}."
-    resume = [on(owner, "rollout resume")] if isinstance(owner, Workload) and owner.spec.paused else []
-    then = "Then" if finding.is_symptom else "Alternatively,"
-    command = " && ".join((*resume, on(owner, "rollout undo", f"--to-revision={good.number}")))
-    if source := source_of(owner):
-        undo = f"{undo} Do this in {source.kind} {source.name}, which controls its pods."
-    return defect.updated(
-        {
-            "rollout": "" if source else bad.reference,
-            "fault": "bad_deploy" if defect.fault == "service_down" else defect.fault,
-            "fix": f"{undo} {then} {finding.fix[0].lower()}{finding.fix[1:]}",
-            "command": describe(source, owner.namespace) if source else command,
-        }
+        service=finding.service,
+        fault=finding.fault,
+        check=check,
+        cluster=cluster.state.name,
+        object=f"{about.kind} {about.path}" if about else finding.name,
+        what=finding.what,
+        fix=finding.fix,
+        command=finding.command,
+        since=finding.since,
+        affected=_listed(affected),
     )
+    if finding.app and finding.certainty > LATENT and (rollout := introduced_by(finding, cluster)):
+        undone = with_rollback(finding, finding.app, rollout)
+        defect = defect.updated({name: getattr(undone, name) for name in ("rollout", "fault", "fix", "command")})
+    return Cause(defect, replace(finding, aspect=None), affected)  # a lambda could not be pickled
 
 
 def _without_effects(causes: list[Cause], cluster: Cluster) -> list[Cause]:
@@ -193,7 +179,7 @@ def _without_effects(causes: list[Cause], cluster: Cluster) -> list[Cause]:
     harmful = [each for each in causes if each.finding.certainty > LATENT]
     at: dict[ServiceName, list[Cause]] = {}
     for each in harmful:
-        for service in {each.defect.service, *(trouble.app.service for trouble in each.finding.explains)}:
+        for service in {each.defect.service, *(failing.app.service for failing in each.finding.explains)}:
             at.setdefault(service, []).append(each)
     everywhere = [each for each in harmful if each.finding.is_global]
     victims: dict[Finding, set[ServiceName]] = {each.finding: set() for each in causes}
@@ -214,7 +200,7 @@ def _without_effects(causes: list[Cause], cluster: Cluster) -> list[Cause]:
 def _explains(other: Cause, symptom: Cause) -> bool:
     if other.defect.service == symptom.defect.service:
         return not other.finding.is_symptom
-    is_down = other.finding.app is None or not other.finding.explains or not other.finding.app.counts[1]
+    is_down = other.finding.app is None or not other.finding.explains or not other.finding.app.ready_pods
     is_timely = not other.finding.is_dated or abs(other.finding.since - symptom.finding.since) < _CONNECTED
     is_weaker = other.finding.is_symptom and other.finding.certainty < symptom.finding.certainty
     return is_down and is_timely and not is_weaker and not symptom.defect.rollout
@@ -248,7 +234,7 @@ def _with(cause: Cause, victims: set[ServiceName]) -> Cause:
 
 def _affected(finding: Finding) -> Iterable[ServiceName]:
     own = (finding.app.service,) if finding.app else ()
-    return (*own, *finding.victims, *(trouble.app.service for trouble in finding.explains))
+    return (*own, *finding.victims, *(failing.app.service for failing in finding.explains))
 
 
 def _listed(services: Iterable[ServiceName]) -> tuple[ServiceName, ...]:

@@ -1,6 +1,7 @@
 """Connects the error that a container logs with the setting or the identity that it is about."""
 
 import re
+from collections.abc import Iterator
 from dataclasses import replace
 
 from ...domain.cluster import Container, Service, ServiceAccount
@@ -8,13 +9,14 @@ from ...domain.findings import FaultKind
 from ..defects.finding import Finding
 from ..meaning.errors import fault_in, parse_error
 from ..meaning.observation_kinds import CONNECTING, OF_CLOUD_ROLE
-from .addresses import addresses_in
+from .addresses import Address, addresses_in
+from .apps import App
+from .failing_pods import SETTLED, FailingPods
 from .kubectl import kubectl, on
 from .output import is_error, quote_fully
-from .troubles import SETTLED, Trouble
 from .view import Cluster
 
-_ROLE = "eks.amazonaws.com/role-arn"
+_ROLE_ANNOTATION = "eks.amazonaws.com/role-arn"
 _ACTION = re.compile(r"perform:? ([a-z0-9-]+:\w+)|calling the (\w+) operation")
 _BY_RBAC = re.compile(r'system:serviceaccount:\S+ cannot (\w+) resource \\?"([\w/]+)')
 _ASSUMED = re.compile(r"assumed-role/([\w+=,.@-]+)")
@@ -28,7 +30,7 @@ def fault_of(text: str) -> FaultKind | None:
 
 
 def with_cause(
-    found: Finding, trouble: Trouble, container: Container, line: str, cluster: Cluster, earlier: str = ""
+    defect: Finding, failing: FailingPods, container: Container, line: str, cluster: Cluster, *, earlier: str = ""
 ) -> Finding:
     """Add what the objects show about a container's error: the address that it calls, or the role that is denied.
 
@@ -36,88 +38,152 @@ def with_cause(
         earlier: The errors before that line, which may name the address or the client if the line does not.
     """
     if _is_denial(line):
-        return _denied(found, trouble, container, line, cluster)
-    reason = parse_error(line)
-    if reason and reason.kind in (*CONNECTING, "name_not_found"):
-        found = _unreachable(found, trouble, container, line, cluster)
-        return (
-            found
-            if found.unreachable or _ENDPOINT.search(line)
-            else _unreachable(found, trouble, container, earlier, cluster)
-        )
-    return _of_control_plane(found, trouble, container, line, cluster) if trouble.app.is_injected(container) else found
+        return _with_identity(defect, failing, container, line, cluster)
+    error = parse_error(line)
+    if error and error.kind in (*CONNECTING, "name_not_found"):
+        addresses = _addresses_of(container, failing)
+        defect = _with_target(defect, addresses, failing.app.namespace, line, cluster)
+        if defect.unreachable or _ENDPOINT.search(line):
+            return defect
+        return _with_target(defect, addresses, failing.app.namespace, earlier, cluster)
+    if failing.app.is_injected(container):
+        return _of_control_plane(defect, failing, container, line, cluster)
+    return defect
 
 
 def _is_denial(text: str) -> bool:
     """Return whether an error is about the identity of a pod, in AWS or in the cluster."""
-    form = reason.kind if (reason := parse_error(text)) else ""
-    return bool(form in OF_CLOUD_ROLE or (form == "forbidden" and _ACTION.search(text)) or _BY_RBAC.search(text))
+    error = parse_error(text)
+    kind = error.kind if error else ""
+    is_denied_by_aws = kind in OF_CLOUD_ROLE or (kind == "forbidden" and _ACTION.search(text) is not None)
+    return is_denied_by_aws or _BY_RBAC.search(text) is not None
 
 
-def _of_control_plane(found: Finding, trouble: Trouble, container: Container, line: str, cluster: Cluster) -> Finding:
+def _addresses_of(container: Container, failing: FailingPods) -> list[Address]:
+    return [address for address in addresses_in(failing.pod) if address.container == container.name]
+
+
+def _of_control_plane(
+    defect: Finding, failing: FailingPods, container: Container, line: str, cluster: Cluster
+) -> Finding:
     """Attribute a sidecar's error to a service that the sidecar calls, if that service logs the same kind of fault."""
-    own = (each for each in addresses_in(trouble.pod) if each.container == container.name)
-    services = filter(None, (cluster.find(Service, *each.service(trouble.app.namespace)) for each in own))
     fault = fault_of(line)
-    for server in (app for service in services for app in cluster.behind(service)) if fault else ():
-        errors = (each.message for each in cluster.output(server, cluster.now - SETTLED) if is_error(each))
-        if said := next((each for each in errors if fault_of(each) == fault), ""):
-            what = f"The {container.name} sidecars fail because of {server.name}, which logs {quote_fully(said)}."
+    if not fault:
+        return defect
+    for server in _servers_called_by(container, failing, cluster):
+        if error := _recent_error(server, fault, cluster):
+            what = f"The {container.name} sidecars fail because of {server.name}, which logs {quote_fully(error)}."
             return replace(
-                found, app=server, what=what, fix=f"Correct the error that {server.name} logs.", aspect=None,
-                command=on(server.owner, "logs"), shared=f"server {server.owner.path}",
-            )  # fmt: skip
-    return found
+                defect,
+                app=server,
+                what=what,
+                fix=f"Correct the error that {server.name} logs.",
+                aspect=None,
+                command=on(server.owner, "logs"),
+                shared=f"server {server.owner.path}",
+            )
+    return defect
 
 
-def _denied(found: Finding, trouble: Trouble, container: Container, line: str, cluster: Cluster) -> Finding:
-    app, name = trouble.app, trouble.pod.spec.service_account_name or "default"
-    account = cluster.find(ServiceAccount, app.namespace, name)
-    role = account.metadata.annotations.get(_ROLE, "") if account else ""
-    named, assumed = _ACTION.search(line), _ASSUMED.search(line)
-    action = (named[1] or named[2]) if named else "the request"
-    said = f"It runs as the service account {name}" + (f", whose IAM role is {role}" if role else "")
-    if refused := _BY_RBAC.search(line):
-        said, fix = (
-            f"It runs as the service account {name}",
-            f"Bind a role to {name} that may {refused[1]} {refused[2]}.",
-        )
-    elif role and container.env and all(each.name != "AWS_ROLE_ARN" for each in container.env):
-        said += ", but the pod was created without that role"
+def _servers_called_by(container: Container, failing: FailingPods, cluster: Cluster) -> Iterator[App]:
+    for address in _addresses_of(container, failing):
+        if service := cluster.find(Service, *address.service(failing.app.namespace)):
+            yield from cluster.behind(service)
+
+
+def _recent_error(app: App, fault: FaultKind, cluster: Cluster) -> str:
+    """Return a workload's latest error that states this kind of fault, or an empty string."""
+    for record in cluster.output(app, cluster.now - SETTLED):
+        if is_error(record) and fault_of(record.message) == fault:
+            return record.message
+    return ""
+
+
+def _with_identity(defect: Finding, failing: FailingPods, container: Container, line: str, cluster: Cluster) -> Finding:
+    """Add the service account and the IAM role whose request was denied."""
+    namespace = failing.app.namespace
+    name = failing.pod.spec.service_account_name or "default"
+    account = cluster.find(ServiceAccount, namespace, name)
+    if denial := _BY_RBAC.search(line):
+        about_role = ""
+        fix = f"Bind a role to {name} that may {denial[1]} {denial[2]}."
+    else:
+        about_role, fix = _iam_advice(failing.app, container, line, name=name, account=account)
+    return replace(
+        defect,
+        fault="authentication_failure",
+        what=f"{defect.what} It runs as the service account {name}{about_role}.",
+        fix=fix,
+        command=kubectl(namespace, "describe", "serviceaccount", name),
+    )
+
+
+def _iam_advice(
+    app: App, container: Container, line: str, *, name: str, account: ServiceAccount | None
+) -> tuple[str, str]:
+    """Return a clause about the IAM role of the service account `name`, and the fix for a denial by AWS."""
+    role = account.metadata.annotations.get(_ROLE_ANNOTATION, "") if account else ""
+    about_role = f", whose IAM role is {role}" if role else ""
+    lacks_role_variable = container.env and all(variable.name != "AWS_ROLE_ARN" for variable in container.env)
+    if role and lacks_role_variable:
         fix = f"Restart {app.name}, so that EKS gives its pods the role of {name}."
-    elif "WebIdentity" in line or "InvalidIdentityToken" in line:
+        return f"{about_role}, but the pod was created without that role", fix
+    if "WebIdentity" in line or "InvalidIdentityToken" in line:
         subject = f"system:serviceaccount:{app.namespace}:{name}"
-        fix = f"Make the trust policy of the role accept {subject} from the OIDC provider of this cluster."
-    elif role or (assumed and "node" not in assumed[1].lower()):
-        fix = f"Allow {action} for the IAM role {assumed[1] if assumed else role}."
-    else:
-        said += ", which has no IAM role annotation" if account else ""
-        fix = f"Give {name} an IAM role that allows {action}, with IRSA or an EKS Pod Identity association."
-    command = kubectl(app.namespace, "describe", "serviceaccount", name)
-    return replace(found, fault="authentication_failure", what=f"{found.what} {said}.", fix=fix, command=command)
+        return about_role, f"Make the trust policy of the role accept {subject} from the OIDC provider of this cluster."
+    action = _denied_action(line)
+    assumed = _ASSUMED.search(line)
+    if role or (assumed and "node" not in assumed[1].lower()):
+        return about_role, f"Allow {action} for the IAM role {assumed[1] if assumed else role}."
+    fix = f"Give {name} an IAM role that allows {action}, with IRSA or an EKS Pod Identity association."
+    return ", which has no IAM role annotation" if account else "", fix
 
 
-def _unreachable(found: Finding, trouble: Trouble, container: Container, line: str, cluster: Cluster) -> Finding:
-    endpoints = _ENDPOINT.findall(line)
-    hosts = {host for host, _ in endpoints}
+def _denied_action(line: str) -> str:
+    match = _ACTION.search(line)
+    return (match[1] or match[2]) if match else "the request"
+
+
+def _with_target(defect: Finding, addresses: list[Address], namespace: str, line: str, cluster: Cluster) -> Finding:
+    """Add the configured address or the Service that a connection error is about, if it can be identified."""
+    hosts = {host for host, _ in _ENDPOINT.findall(line)}
     service = next((each for each in cluster.state.of(Service) if each.spec.cluster_ip in hosts), None)
-    own = [each for each in addresses_in(trouble.pod) if each.container == container.name]
-    named = [
-        each
-        for each in own
-        if re.search(rf"(?<![\w.-]){re.escape(each.host)}(?![\w-])", line)
-        or (service and each.service(trouble.app.namespace) == (service.namespace, service.name))
-    ]
-    ports = {int(port) for host, port in endpoints if host[0].isdecimal() and not host.startswith("127.")}
-    by_port = [each for each in own if each.port in ports and service is None]
-    # An error without an address may still name its client, such as org.postgresql for jdbc:postgresql://.
-    schemes = ((each, _SCHEME.search(each.value)) for each in (() if endpoints else own))
-    guessed = by_port or [each for each, scheme in schemes if scheme and scheme[1] in line.lower()]
-    if address := next(iter(named or (guessed if len(guessed) == 1 else ())), None):
-        target, source = str(address), f", the address in its variable {address.variable}"
+    address = _mentioned_address(addresses, namespace, line, service) or _implied_address(addresses, line, service)
+    if address:
+        target = str(address)
+        what = f"{defect.what} It cannot reach {target}, the address in its variable {address.variable}."
     elif service:
-        target, source = f"Service {service.path}", ""
+        target = f"Service {service.path}"
+        what = f"{defect.what} It cannot reach {target}."
     else:
-        return found
+        return defect
     fix = f"Check that {target} is the right address, is running, and can be reached from the pods that fail."
-    return replace(found, what=f"{found.what} It cannot reach {target}{source}.", fix=fix, unreachable=target)
+    return replace(defect, what=what, fix=fix, unreachable=target)
+
+
+def _mentioned_address(addresses: list[Address], namespace: str, line: str, service: Service | None) -> Address | None:
+    """Return the first address that an error gives by its host name, or by the IP address of its `service`."""
+    for address in addresses:
+        is_of_service = service and address.service(namespace) == (service.namespace, service.name)
+        if is_of_service or address.host_pattern.search(line):
+            return address
+    return None
+
+
+def _implied_address(addresses: list[Address], line: str, service: Service | None) -> Address | None:
+    """Return the only address that fits the port or the client library in an error."""
+    endpoints = _ENDPOINT.findall(line)
+    if not endpoints:
+        candidates = [address for address in addresses if _mentions_client(line, address)]
+    elif service is None:
+        ports = {int(port) for host, port in endpoints if host[0].isdecimal() and not host.startswith("127.")}
+        candidates = [address for address in addresses if address.port in ports]
+    else:
+        return None
+    return candidates[0] if len(candidates) == 1 else None
+
+
+def _mentions_client(line: str, address: Address) -> bool:
+    """Return whether an error names the client for an address, such as org.postgresql for jdbc:postgresql://."""
+    scheme = _SCHEME.search(address.value)
+    return scheme is not None and scheme[1] in line.lower()

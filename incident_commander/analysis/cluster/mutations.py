@@ -3,17 +3,18 @@
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from ...domain.cluster import Container, Custom, DaemonSet, LimitRange, Object, Pod, PodSpec, Template, quantity
 from ...domain.cluster.revisions import history
 from ...domain.cluster.workloads import Workload
 from ..defects.finding import Finding
 from .apps import App
-from .troubles import Trouble
+from .failing_pods import FailingPods
 from .view import Cluster
 
-_VERTICAL = "VerticalPodAutoscaler"
-_VERTICAL_UPDATE = re.compile(r"Pod resources updated by ([a-z0-9.-]+):")
+_VPA = "VerticalPodAutoscaler"
+_VPA_UPDATE = re.compile(r"Pod resources updated by ([a-z0-9.-]+):")
 """Matches the annotation `vpaUpdates`, in which a VerticalPodAutoscaler's webhook gives its name."""
 
 
@@ -24,13 +25,19 @@ class _Trait:
     Attributes:
         mentioned: Matches the descriptions of those findings.
         read: Returns the value in a pod's spec and one of its containers.
-        bound: For a resource, the advice on the VerticalPodAutoscaler that sets it.
+        autoscaler_advice: For a resource, the advice on the VerticalPodAutoscaler that sets it.
     """
 
     name: str
     mentioned: re.Pattern[str]
     read: Callable[[PodSpec, Container], object]
-    bound: str = ""
+    autoscaler_advice: str = ""
+
+
+class _Difference(NamedTuple):
+    trait: _Trait
+    in_pod: object
+    in_template: object
 
 
 def _request(resource: str) -> Callable[[PodSpec, Container], object]:
@@ -75,65 +82,69 @@ class Mutation:
     source: Object
 
 
-def mutation_behind(found: Finding, cluster: Cluster) -> Mutation | None:
-    """Return how a finding's pod differs from its template in a value that the finding depends on, or None."""
-    traits = [each for each in _TRAITS if each.mentioned.search(found.what)]
-    for trouble in found.explains[:1]:
-        if isinstance(trouble.app.owner, DaemonSet):  # its controller adds the affinity for each pod's node
-            traits = [each for each in traits if each.name != "affinity"]
-        for trait, in_pod, in_template in _differences(traits, trouble, trouble.app.template):
-            return _explained(trait, in_pod, in_template, trouble, cluster)
-    return None
+def mutation_behind(defect: Finding, cluster: Cluster) -> Mutation | None:
+    """Return how a defect's pod differs from its template in a value that the defect depends on, or None."""
+    if not defect.explains:
+        return None
+    failing = defect.explains[0]
+    traits = [trait for trait in _TRAITS if trait.mentioned.search(defect.what)]
+    if isinstance(failing.app.owner, DaemonSet):  # its controller adds the affinity for each pod's node
+        traits = [trait for trait in traits if trait.name != "affinity"]
+    difference = next(_differences(traits, failing, failing.app.template), None)
+    return _explained(difference, failing, cluster) if difference else None
 
 
-def _differences(traits: list[_Trait], trouble: Trouble, template: Template) -> Iterator[tuple[_Trait, object, object]]:
-    declared = {each.name: each for each in template.spec.every}
-    failing = [container for container, status in trouble.containers if not status.ready or status.ended]
-    for container in (each for each in failing or trouble.pod.spec.every if each.name in declared):
+def _differences(traits: list[_Trait], failing: FailingPods, template: Template) -> Iterator[_Difference]:
+    declared = {container.name: container for container in template.spec.every}
+    for container in failing.failing_containers or failing.pod.spec.every:
+        if container.name not in declared:
+            continue
         for trait in traits:
-            values = trait.read(trouble.pod.spec, container), trait.read(template.spec, declared[container.name])
-            if not _are_equal(trait, *values):
-                yield trait, *values
+            in_pod = trait.read(failing.pod.spec, container)
+            in_template = trait.read(template.spec, declared[container.name])
+            if not _are_equal(trait, in_pod, in_template):
+                yield _Difference(trait, in_pod, in_template)
 
 
 def _are_equal(trait: _Trait, one: object, other: object) -> bool:
-    if trait.bound and isinstance(one, str) and isinstance(other, str):
+    if trait.autoscaler_advice and isinstance(one, str) and isinstance(other, str):
         return quantity(one) == quantity(other)
     return one == other
 
 
-def _explained(trait: _Trait, in_pod: object, in_template: object, trouble: Trouble, cluster: Cluster) -> Mutation:
-    app, pod = trouble.app, trouble.pod
+def _explained(difference: _Difference, failing: FailingPods, cluster: Cluster) -> Mutation:
+    trait, in_pod, in_template = difference
+    app, pod = failing.app, failing.pod
     differs = f"The pod differs from the template of {app.name} in its {trait.name}"
     if isinstance(in_pod, str) or isinstance(in_template, str):
         differs = f"The pod's {trait.name} is {in_pod or 'not set'}, but its template sets {in_template or 'none'}"
-    if trait.bound and (scaler := _vertical_autoscaler(pod, app, cluster)):
-        fix = f"{trait.bound} of {_VERTICAL} {scaler.name}, which overrides the template of {app.name}."
-        return Mutation(f"{differs}, because {_VERTICAL} {scaler.name} changed it.", fix, scaler)
-    if _is_outdated(trait, trouble):
+    if trait.autoscaler_advice and (scaler := _vertical_autoscaler(pod, app, cluster)):
+        fix = f"{trait.autoscaler_advice} of {_VPA} {scaler.name}, which overrides the template of {app.name}."
+        return Mutation(f"{differs}, because {_VPA} {scaler.name} changed it.", fix, scaler)
+    if _is_outdated(trait, failing):
         fix = f"Find out why the pod {pod.name} has not been replaced by one from the current template of {app.name}."
         return Mutation(f"{differs}, because the pod belongs to an earlier revision.", fix, pod)
-    if trait.bound and in_template is None and (ranges := cluster.inside(LimitRange, app.namespace)):
+    if trait.autoscaler_advice and in_template is None and (ranges := cluster.inside(LimitRange, app.namespace)):
         fix = f"Set a suitable {trait.name} in {app.name}, or change the default in LimitRange {ranges[0].name}."
         return Mutation(f"{differs}, so it has the default of LimitRange {ranges[0].name}.", fix, ranges[0])
     fix = f"Something, such as an admission webhook, changes the {trait.name} of {app.name}. Make the correction there."
     return Mutation(f"{differs}.", fix, pod)
 
 
-def _is_outdated(trait: _Trait, trouble: Trouble) -> bool:
+def _is_outdated(trait: _Trait, failing: FailingPods) -> bool:
     """Return whether a pod has the value of the earlier revision that created it."""
-    app = trouble.app
+    app = failing.app
     revisions = history(app.owner, app.stored) if isinstance(app.owner, Workload) else []
-    templates = (Template.model_validate(each.template) for each in revisions if each.made(trouble.pod))
-    return any(not any(_differences([trait], trouble, each)) for each in templates)
+    templates = (Template.model_validate(each.template) for each in revisions if each.made(failing.pod))
+    return any(not any(_differences([trait], failing, each)) for each in templates)
 
 
 def _vertical_autoscaler(pod: Pod, app: App, cluster: Cluster) -> Custom | None:
     """Return the VerticalPodAutoscaler that a pod's annotation names, or else the one that targets its workload."""
-    annotated = _VERTICAL_UPDATE.match(pod.metadata.annotations.get("vpaUpdates", ""))
-    scalers = (each for each in cluster.state.of(Custom) if (each.kind, each.namespace) == (_VERTICAL, app.namespace))
+    annotated = _VPA_UPDATE.match(pod.metadata.annotations.get("vpaUpdates", ""))
+    scalers = (each for each in cluster.state.of(Custom) if (each.kind, each.namespace) == (_VPA, app.namespace))
     targeting = (each.name for each in scalers if any(other.name == app.name for other in each.references))
     name = annotated[1] if annotated else next(targeting, "")
     metadata = {"name": name, "namespace": app.namespace}
-    scaler = {"apiVersion": "autoscaling.k8s.io/v1", "kind": _VERTICAL, "metadata": metadata}
+    scaler = {"apiVersion": "autoscaling.k8s.io/v1", "kind": _VPA, "metadata": metadata}
     return Custom.model_validate(scaler) if name else None

@@ -5,9 +5,9 @@ from collections import defaultdict
 from collections.abc import Iterable
 
 _FILLER = re.compile(r"(?:[-_]?(?:service|svc|server|addr|address|host|hostname|url|uri|endpoint|api))+$")
-_SHORTEST = 4
+_MIN_FUZZY_LENGTH = 4
 """The minimum name length for fuzzy matching. Shorter names often resemble each other by chance."""
-_LONGEST = 63
+_MAX_NAME_LENGTH = 63
 """The maximum length of a Service's name."""
 
 
@@ -19,11 +19,11 @@ class Names:
         self._by_misspelling: defaultdict[str, list[str]] = defaultdict(list)
         self._by_part: defaultdict[str, list[str]] = defaultdict(list)
         for name in sorted(names):
-            own = core(name)
-            self._by_core[own].append(name)
-            for each in _misspellings(own):
+            normalised = core(name)
+            self._by_core[normalised].append(name)
+            for each in _misspellings(normalised):
                 self._by_misspelling[each].append(name)
-            for each in _parts(own):
+            for each in _parts(normalised):
                 self._by_part[each].append(name)
 
     def same(self, name: str) -> list[str]:
@@ -32,12 +32,12 @@ class Names:
 
     def like(self, name: str) -> list[str]:
         """Return the names that differ from `name` by a letter, a prefix or a suffix, closest first."""
-        own = core(name)
-        misspelt = sorted(other for each in _misspellings(own) for other in self._by_misspelling.get(each, ()))
-        shorter = (other for each in _parts(own) for other in self._by_core.get(each, ()))
-        longer = self._by_part.get(own, [])
-        found = (*self.same(name), *misspelt, *shorter, *(longer if len(longer) == 1 else ()))
-        return [other for other in dict.fromkeys(found) if other != name]
+        normalised = core(name)
+        misspelt = sorted(other for each in _misspellings(normalised) for other in self._by_misspelling.get(each, ()))
+        shorter = (other for each in _parts(normalised) for other in self._by_core.get(each, ()))
+        longer = self._by_part.get(normalised, [])
+        candidates = (*self.same(name), *misspelt, *shorter, *(longer if len(longer) == 1 else ()))
+        return [other for other in dict.fromkeys(candidates) if other != name]
 
 
 def core(name: str) -> str:
@@ -45,15 +45,19 @@ def core(name: str) -> str:
 
     For example, `CART_SERVICE_ADDR` becomes `cart`.
     """
-    name = name[:_LONGEST].lower()
+    name = name[:_MAX_NAME_LENGTH].lower()
     return re.sub(r"[^a-z0-9]", "", _FILLER.sub("", name)) or name
 
 
 def _misspellings(name: str) -> set[str]:
     """Return the name and its variants with one letter deleted. Two names that differ by one typo share a variant."""
-    return {name, *(name[:at] + name[at + 1 :] for at in range(len(name)))} if len(name) >= _SHORTEST else set()
+    return (
+        {name, *(name[:index] + name[index + 1 :] for index in range(len(name)))}
+        if len(name) >= _MIN_FUZZY_LENGTH
+        else set()
+    )
 
 
 def _parts(name: str) -> list[str]:
     """Return the prefixes and suffixes of a name, longest first."""
-    return [part for size in range(len(name) - 1, _SHORTEST - 1, -1) for part in (name[:size], name[-size:])]
+    return [part for size in range(len(name) - 1, _MIN_FUZZY_LENGTH - 1, -1) for part in (name[:size], name[-size:])]

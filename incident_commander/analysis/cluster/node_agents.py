@@ -3,16 +3,27 @@
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
-from ...domain.cluster import DaemonSet, Event, Node, Pod
+from ...domain.cluster import DaemonSet, Node, Pod
 from ...domain.texts.wording import listed
 from .output import is_error, quote_fully
 from .view import Cluster
 
-_RECENT = timedelta(hours=1)
-_OF_KUBERNETES = frozenset(
-    ("BackOff", "Unhealthy", "Failed", "FailedMount", "FailedScheduling", "NodeNotReady", "NetworkNotReady",
-     "FailedCreatePodSandBox", "InvalidDiskCapacity", "DNSConfigForming")
-)  # fmt: skip
+_MAX_REPORT_AGE = timedelta(hours=1)
+"""The maximum age of a warning or an error that is quoted. Kubernetes keeps events for an hour by default."""
+_GENERIC_REASONS = frozenset(
+    (
+        "BackOff",
+        "Unhealthy",
+        "Failed",
+        "FailedMount",
+        "FailedScheduling",
+        "NodeNotReady",
+        "NetworkNotReady",
+        "FailedCreatePodSandBox",
+        "InvalidDiskCapacity",
+        "DNSConfigForming",
+    )
+)
 """The reasons of warnings that only repeat that something fails."""
 
 
@@ -33,14 +44,22 @@ def missing_agents(node: str, healthy: Sequence[Pod], cluster: Cluster) -> str:
 
 
 def _reports(node: Node, cluster: Cluster) -> Iterator[str]:
-    def telling(events: list[Event]) -> Iterator[str]:
-        warnings = (each for each in events if each.type == "Warning" and each.reason not in _OF_KUBERNETES)
-        return (quote_fully(each.message) for each in warnings if cluster.now - each.last < _RECENT)
-
+    """Yield the reports about a node: the warnings of its DaemonSets' pods, its own, and then logged errors."""
     agents = [(app, pod) for app, pod in cluster.placed.get(node.name, ()) if isinstance(app.owner, DaemonSet)]
     for app, pod in agents:
-        yield from (f"The pod of {app.name} on {node.name} reports {said}." for said in telling(cluster.events(pod)))
-    yield from (f"Node {node.name} has the warning {said}." for said in telling(cluster.events(node)))
+        for warning in _specific_warnings(pod, cluster):
+            yield f"The pod of {app.name} on {node.name} reports {warning}."
+    for warning in _specific_warnings(node, cluster):
+        yield f"Node {node.name} has the warning {warning}."
     for app, _ in agents:
-        errors = (each for each in cluster.output(app, cluster.now - _RECENT) if node.name in each.message)
-        yield from (f"{app.name} logs {quote_fully(each.message)}." for each in errors if is_error(each))
+        for record in cluster.output(app, cluster.now - _MAX_REPORT_AGE):
+            if node.name in record.message and is_error(record):
+                yield f"{app.name} logs {quote_fully(record.message)}."
+
+
+def _specific_warnings(about: Node | Pod, cluster: Cluster) -> Iterator[str]:
+    """Yield the recent warnings that give a reason, as quotations."""
+    for event in cluster.events(about):
+        is_specific = event.type == "Warning" and event.reason not in _GENERIC_REASONS
+        if is_specific and cluster.now - event.last < _MAX_REPORT_AGE:
+            yield quote_fully(event.message)

@@ -2,34 +2,42 @@
 
 import re
 from datetime import timedelta
-from itertools import islice
+from itertools import filterfalse, islice
 
 from ...domain.telemetry import LAST_WORDS, LogRecord
 from ..meaning.errors import fault_in
 from ..words import quoted
-from .troubles import SETTLED, Trouble
+from .failing_pods import SETTLED, FailingPods
 from .view import Cluster
 
-_LINES = 200
+_MAX_SEARCHED_LINES = 200
 """The number of a workload's most recent log lines to search."""
 _CLOCK_SLACK = timedelta(seconds=5)
+"""Times that differ by no more than this count as the same moment, because clocks and log delivery are not exact."""
 _LAST_RUN = timedelta(minutes=2)
-_MOST_QUOTED, _MOST_OF_CAUSE = 220, 600
+"""How long before a process's last line its errors are searched. A longer period would reach into earlier runs."""
+_MAX_QUOTE_CHARS = 220
+"""The maximum length of an ordinary quotation, which keeps a description to a few lines."""
+_MAX_CAUSE_QUOTE_CHARS = 600
+"""The maximum length of a quotation that states a cause. It is longer, because the decisive part may come late."""
 _ERROR = re.compile(r"error|exception|fatal|panic|denied|refused|failed|cannot|can't|unable|not found", re.IGNORECASE)
-_FRAME = re.compile(r"\s*(at \S+ ?\(|File \"|Traceback |\.\.\. \d+)")
-_ROOT = re.compile(r"^\s*Caused by: ", re.MULTILINE | re.IGNORECASE)
+_STACK_FRAME = re.compile(r"\s*(at \S+ ?\(|File \"|Traceback |\.\.\. \d+)")
+_CAUSED_BY = re.compile(r"^\s*Caused by: ", re.MULTILINE | re.IGNORECASE)
 
 
-def recent_output(trouble: Trouble, cluster: Cluster, container: str = "") -> list[LogRecord]:
+def recent_output(failing: FailingPods, cluster: Cluster, container: str = "") -> list[LogRecord]:
     """Return the workload's logs starting shortly before these pods began to fail, newest first.
 
     If a container is named, the lines that are known to come from other containers are left out.
     """
-    since = max(trouble.pod.created, trouble.since - SETTLED) - _CLOCK_SLACK
-    others = tuple(f"container {e.name} of " for e in trouble.pod.spec.every if container not in ("", e.name))
-    output = cluster.output(trouble.app, since)
-    own = (each for each in output if not any(value.startswith(others) for _, value in each.attributes))
-    return [*islice(own, _LINES)]
+    since = max(failing.pod.created, failing.since - SETTLED) - _CLOCK_SLACK
+    others = [each.name for each in failing.pod.spec.every if container and each.name != container]
+    prefixes = tuple(f"container {name} of " for name in others)
+
+    def is_from_other_container(record: LogRecord) -> bool:
+        return any(value.startswith(prefixes) for _, value in record.attributes)
+
+    return list(islice(filterfalse(is_from_other_container, cluster.output(failing.app, since)), _MAX_SEARCHED_LINES))
 
 
 def line_with(pattern: re.Pattern[str], output: list[LogRecord]) -> str:
@@ -44,22 +52,37 @@ def last_words(output: list[LogRecord]) -> str:
     Prefer a line that names a fault, then the last "Caused by", the last error and the last line. A line that
     ends with a colon is completed with the line after it.
     """
-    marked = [record for record in output if any(name == LAST_WORDS for name, _ in record.attributes)]
-    errors = [record for record in output if is_error(record) and not _FRAME.match(record.message)]
-    recent = (record for record in output if abs(record.at - (marked or errors or output)[0].at) <= _CLOCK_SLACK)
-    roots = [record for record in recent if _ROOT.search(record.message)][:1]
-    lines = [(_innermost(record.message), record) for record in (*roots, *marked, *errors, *output[:1])]
-    if not lines:
+    if not output:
         return ""
-    line, record = next((each for each in lines if fault_in(each[0])), lines[0])
-    later = (each.message.strip() for each in reversed(output[: output.index(record)]))
-    return f"{line} {next(filter(None, later), '')}".strip() if line.endswith(":") else line
+    candidates = _exit_candidates(output)
+    record = next((each for each in candidates if fault_in(_innermost(each.message))), candidates[0])
+    line = _innermost(record.message)
+    return f"{line} {_line_after(record, output)}".strip() if line.endswith(":") else line
+
+
+def _exit_candidates(output: list[LogRecord]) -> list[LogRecord]:
+    """Return the records that may explain an exit, the most promising first."""
+    marked = [record for record in output if any(name == LAST_WORDS for name, _ in record.attributes)]
+    errors = [record for record in output if is_error(record) and not _STACK_FRAME.match(record.message)]
+    exited_at = (marked or errors or output)[0].at
+    at_exit = (record for record in output if abs(record.at - exited_at) <= _CLOCK_SLACK)
+    root_causes = [record for record in at_exit if _CAUSED_BY.search(record.message)]
+    return [*root_causes[:1], *marked, *errors, output[0]]
+
+
+def _line_after(record: LogRecord, output: list[LogRecord]) -> str:
+    for later in reversed(output[: output.index(record)]):
+        if line := later.message.strip():
+            return line
+    return ""
 
 
 def errors_before(line: str, output: list[LogRecord]) -> list[str]:
     """Return the other errors that a process logged shortly before it exited, newest first."""
     recent = (each.message for each in output if is_error(each) and output[0].at - each.at <= _LAST_RUN)
-    lines = (each.strip() for message in recent for each in reversed(message.splitlines()) if not _FRAME.match(each))
+    lines = (
+        each.strip() for message in recent for each in reversed(message.splitlines()) if not _STACK_FRAME.match(each)
+    )
     return [each for each in dict.fromkeys(lines) if each and each not in line and line not in each]
 
 
@@ -73,19 +96,19 @@ def quote(text: str) -> str:
 
     Only the end of a long message is kept, because it usually contains the reason.
     """
-    return quoted(text if len(text) <= _MOST_QUOTED else f"…{text[-_MOST_QUOTED:].partition(' ')[2]}")
+    return quoted(text if len(text) <= _MAX_QUOTE_CHARS else f"…{text[-_MAX_QUOTE_CHARS:].partition(' ')[2]}")
 
 
 def quote_line(line: str) -> str:
     """Quote a log line, shortening it if necessary."""
-    return quoted(line, _MOST_QUOTED)
+    return quoted(line, _MAX_QUOTE_CHARS)
 
 
 def quote_fully(text: str) -> str:
     """Quote the message that states a cause. It is shortened only if it is longer than a paragraph."""
-    return quoted(text, _MOST_OF_CAUSE)
+    return quoted(text, _MAX_CAUSE_QUOTE_CHARS)
 
 
 def _innermost(message: str) -> str:
-    *outer, last = _ROOT.split(message)
+    *outer, last = _CAUSED_BY.split(message)
     return (last.partition("\n")[0] if outer else last).strip()

@@ -5,15 +5,13 @@ Constraints on where the pod should run are applied first. A cordon or a lack of
 nodes on which the pod is intended to run.
 """
 
-# Each test of `_rules` is used before the next one is made, so it may refer to the variables of a loop.
-# ruff: noqa: B023
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
+from typing import NamedTuple
 
-from ...domain.cluster import Claim, Node, PersistentVolume, Pod, quantity
+from ...domain.cluster import Claim, Node, PersistentVolume, Pod, Selector, quantity
 from ...domain.cluster.placement import PodTerm, Spread, Taint
 from .provisioning import is_leaving
 from .quotas import requested
@@ -44,6 +42,14 @@ class Obstacle:
     volume: str = ""
 
 
+class _Rule(NamedTuple):
+    """A hard constraint of the scheduler. See `Obstacle` for the names and subjects."""
+
+    name: str
+    subject: str
+    passes: Callable[[Node], bool]
+
+
 @dataclass(frozen=True)
 class Placement:
     """The nodes of a cluster and their free capacity, calculated from the collected pods."""
@@ -54,80 +60,108 @@ class Placement:
     def obstacle(self, pod: Pod) -> Obstacle | None:
         """Return the rule that prevents a pod from being scheduled, or None if the pod appears to fit on a node."""
         nodes = [node for node in self.cluster.nodes if not _is_reserved(node, pod)] or self.cluster.nodes
+        if not nodes:
+            return None
         failed: tuple[Node, ...] = ()
         volume = ""
-        for rule, subject, passes in self._rules(pod) if nodes else ():
-            left = [node for node in nodes if passes(node)]
+        for rule, subject, passes in self._rules(pod):
+            remaining = [node for node in nodes if passes(node)]
             if rule == "failed":
                 failed = tuple(node for node in nodes if not passes(node))
-            if not left:
-                return Obstacle(rule, subject, tuple(nodes), failed, volume)
-            if rule == "volume" and len(left) < len(nodes):
+            if not remaining:
+                return Obstacle(rule=rule, subject=subject, nodes=tuple(nodes), failed=failed, volume=volume)
+            if rule == "volume" and len(remaining) < len(nodes):
                 volume = subject
-            nodes = left
+            nodes = remaining
         return None
 
     def free(self, node: Node, resource: str) -> float:
         """Return how much of a node's resource has not been requested by any pod."""
         return quantity(node.status.allocatable.get(resource, "0")) - self._reserved[node.name].get(resource, 0.0)
 
-    def _rules(self, pod: Pod) -> Iterator[tuple[str, str, Callable[[Node], bool]]]:
-        spec = pod.spec
-        for key, value in spec.node_selector.items():
-            yield "selector", f"{key}={value}", lambda node: node.metadata.labels.get(key) == value
-        if required := spec.affinity.node_affinity.required:
-            yield "affinity", str(required), lambda node: required.matches(node.name, node.metadata.labels)
-        for claim in filter(None, (self.cluster.find(Claim, pod.namespace, name) for name in spec.claims)):
-            volume = self.cluster.find(PersistentVolume, "", claim.spec.volume_name)
-            if volume and (place := volume.spec.node_affinity.required):
-                yield "volume", f"{volume.name} ({place})", lambda n: place.matches(n.name, n.metadata.labels)
-        yield "taint", "", lambda node: not untolerated(node, pod)
-        yield "failed", "", lambda node: node.name not in self._failed
-        yield "cordon", "", lambda node: not node.spec.unschedulable
+    def _rules(self, pod: Pod) -> Iterator[_Rule]:
+        yield from _label_rules(pod)
+        yield from self._volume_rules(pod)
+        yield _Rule("taint", "", lambda node: not untolerated(node, pod))
+        yield _Rule("failed", "", lambda node: node.name not in self._failed)
+        yield _Rule("cordon", "", lambda node: not node.spec.unschedulable)
+        yield from self._capacity_rules(pod)
+        yield from self._neighbour_rules(pod)
+
+    def _volume_rules(self, pod: Pod) -> Iterator[_Rule]:
+        for name in pod.spec.claims:
+            claim = self.cluster.find(Claim, pod.namespace, name)
+            volume = self.cluster.find(PersistentVolume, "", claim.spec.volume_name) if claim else None
+            if volume and (required := volume.spec.node_affinity.required):
+                yield _Rule("volume", f"{volume.name} ({required})", partial(_satisfies, required.matches))
+
+    def _capacity_rules(self, pod: Pod) -> Iterator[_Rule]:
         for port in _host_ports(pod):
-            yield "port", str(port), lambda node: all(port not in _host_ports(p) for p in self._running[node.name])
-        for name, amount in requested(spec).items():
+            yield _Rule("port", str(port), partial(self._has_free_port, port))
+        for resource, amount in requested(pod.spec).items():
             if amount:
-                yield "resource", name, lambda n: not n.status.allocatable or self.free(n, name) >= amount
-        for term in spec.affinity.pod_anti_affinity.required:
-            yield "anti-affinity", _text(term), self._away_from(term, pod)
-        for term in spec.affinity.pod_affinity.required:
-            is_first = term.label_selector is not None and term.label_selector.matches(pod.metadata.labels)
-            if self._count(term, pod) or not is_first:
-                yield "pod affinity", _text(term), self._next_to(term, pod)
-        for spread in spec.topology_spread_constraints:
+                yield _Rule("resource", resource, partial(self._has_room, resource, amount))
+
+    def _neighbour_rules(self, pod: Pod) -> Iterator[_Rule]:
+        """Yield the rules that depend on where other pods run."""
+        for term in pod.spec.affinity.pod_anti_affinity.required:
+            yield _Rule("anti-affinity", _text(term), self._away_from(term, pod))
+        for term in pod.spec.affinity.pod_affinity.required:
+            # The first pod of a group that must run together may be placed anywhere.
+            selects_itself = term.label_selector is not None and term.label_selector.matches(pod.metadata.labels)
+            if self._count(term, pod) or not selects_itself:
+                yield _Rule("pod affinity", _text(term), self._next_to(term, pod))
+        for spread in pod.spec.topology_spread_constraints:
             if spread.when_unsatisfiable == "DoNotSchedule":
-                yield "spread", f"{spread.topology_key} with maxSkew {spread.max_skew}", self._within(spread, pod)
+                yield _Rule(
+                    "spread", f"{spread.topology_key} with maxSkew {spread.max_skew}", self._within(spread, pod)
+                )
+
+    def _has_free_port(self, port: int, node: Node) -> bool:
+        return all(port not in _host_ports(pod) for pod in self._running[node.name])
+
+    def _has_room(self, resource: str, amount: float, node: Node) -> bool:
+        return not node.status.allocatable or self.free(node, resource) >= amount
 
     def _away_from(self, term: PodTerm, pod: Pod) -> Callable[[Node], bool]:
-        taken = self._count(term, pod)
-        return lambda node: node.metadata.labels.get(term.topology_key) not in taken
+        pod_counts = self._count(term, pod)
+        return lambda node: node.metadata.labels.get(term.topology_key) not in pod_counts
 
     def _next_to(self, term: PodTerm, pod: Pod) -> Callable[[Node], bool]:
-        taken = self._count(term, pod)
-        return lambda node: node.metadata.labels.get(term.topology_key) in taken
+        pod_counts = self._count(term, pod)
+        return lambda node: node.metadata.labels.get(term.topology_key) in pod_counts
 
     def _within(self, spread: Spread, pod: Pod) -> Callable[[Node], bool]:
         key, selector = spread.topology_key, pod.spec.node_selector.items()
-        taken = self._count(PodTerm(labelSelector=spread.label_selector, topologyKey=key), pod)
+        pod_counts = self._count(PodTerm(labelSelector=spread.label_selector, topologyKey=key), pod)
         labels = (node.metadata.labels for node in self.cluster.nodes)
         domains = {each[key] for each in labels if key in each and selector <= each.items()}
-        fewest = min((taken[each] for each in domains), default=0) if len(domains) >= spread.min_domains else 0
-        return lambda node: key in node.metadata.labels and taken[node.metadata.labels[key]] - fewest < spread.max_skew
+        min_count = min((pod_counts[each] for each in domains), default=0) if len(domains) >= spread.min_domains else 0
+        return lambda node: (
+            key in node.metadata.labels and pod_counts[node.metadata.labels[key]] - min_count < spread.max_skew
+        )
 
     def _count(self, term: PodTerm, pod: Pod) -> Counter[str]:
         """Count the running pods that an affinity term selects, grouped by their node's value for the topology key."""
-        cluster, selector, key = self.cluster, term.label_selector, term.topology_key
-        everywhere = {app.namespace for app in cluster.apps} if term.namespace_selector else ()
-        namespaces = tuple(sorted(everywhere or term.namespaces or (pod.namespace,)))
+        selector = term.label_selector
         if selector is None:
             return Counter()
-        if (asked := (namespaces, str(selector), key)) not in self._counts:
-            pods = (each for name in namespaces for app in cluster.selected(name, selector) for each in app.pods)
-            running = (each for each in pods if each.is_active and selector.matches(each.metadata.labels))
-            nodes = filter(None, (cluster.find(Node, "", each.spec.node_name) for each in running))
-            self._counts[asked] = Counter(node.metadata.labels[key] for node in nodes if key in node.metadata.labels)
-        return self._counts[asked]
+        all_namespaces = {app.namespace for app in self.cluster.apps} if term.namespace_selector else ()
+        namespaces = tuple(sorted(all_namespaces or term.namespaces or (pod.namespace,)))
+        key = term.topology_key
+        query = (namespaces, str(selector), key)
+        if query not in self._counts:
+            nodes = (node for namespace in namespaces for node in self._nodes_of_pods(namespace, selector))
+            self._counts[query] = Counter(node.metadata.labels[key] for node in nodes if key in node.metadata.labels)
+        return self._counts[query]
+
+    def _nodes_of_pods(self, namespace: str, selector: Selector) -> Iterator[Node]:
+        """Yield the node of each running pod that a selector matches."""
+        for app in self.cluster.selected(namespace, selector):
+            for pod in app.pods:
+                is_selected = pod.is_active and selector.matches(pod.metadata.labels)
+                if is_selected and (node := self.cluster.find(Node, "", pod.spec.node_name)):
+                    yield node
 
     @cached_property
     def _failed(self) -> set[str]:
@@ -136,15 +170,17 @@ class Placement:
     @cached_property
     def _running(self) -> Mapping[str, list[Pod]]:
         placed = self.cluster.placed
-        return {n.name: [pod for _, pod in placed.get(n.name, ()) if pod.is_active] for n in self.cluster.nodes}
+        return {
+            node.name: [pod for _, pod in placed.get(node.name, ()) if pod.is_active] for node in self.cluster.nodes
+        }
 
     @cached_property
     def _reserved(self) -> Mapping[str, dict[str, float]]:
-        found: dict[str, dict[str, float]] = {name: {} for name in self._running}
+        reserved: dict[str, dict[str, float]] = {name: {} for name in self._running}
         for name, pods in self._running.items():
             for resource, amount in (each for pod in pods for each in requested(pod.spec).items()):
-                found[name][resource] = found[name].get(resource, 0.0) + amount
-        return found
+                reserved[name][resource] = reserved[name].get(resource, 0.0) + amount
+        return reserved
 
 
 def untolerated(node: Node, pod: Pod) -> list[Taint]:
@@ -158,14 +194,29 @@ def untolerated(node: Node, pod: Pod) -> list[Taint]:
     ]
 
 
+def _label_rules(pod: Pod) -> Iterator[_Rule]:
+    for key, value in pod.spec.node_selector.items():
+        yield _Rule("selector", f"{key}={value}", partial(_has_label, key, value))
+    if required := pod.spec.affinity.node_affinity.required:
+        yield _Rule("affinity", str(required), partial(_satisfies, required.matches))
+
+
+def _has_label(key: str, value: str, node: Node) -> bool:
+    return node.metadata.labels.get(key) == value
+
+
+def _satisfies(affinity: Callable[[str, dict[str, str]], bool], node: Node) -> bool:
+    return affinity(node.name, node.metadata.labels)
+
+
 def _is_reserved(node: Node, pod: Pod) -> bool:
     """Return whether a node is reserved for the control plane and does not accept this pod."""
     labels = node.metadata.labels
     is_control_plane = any(key in labels for key in _CONTROL_PLANE) or labels.get("kubernetes.io/role") == "master"
     if not is_control_plane:
         return False
-    is_wanted = bool(pod.spec.node_selector.keys() - {"kubernetes.io/os", "kubernetes.io/arch"})
-    if is_wanted and pod.spec.node_selector.items() <= labels.items():
+    selects_nodes = bool(pod.spec.node_selector.keys() - {"kubernetes.io/os", "kubernetes.io/arch"})
+    if selects_nodes and pod.spec.node_selector.items() <= labels.items():
         return False
     return node.spec.unschedulable or bool(untolerated(node, pod))
 

@@ -4,7 +4,7 @@ import re
 
 from ...domain.cluster import Template
 
-_OWN_PORT = re.compile(r"((SERVER|HTTP|GRPC|LISTEN|APP|MANAGEMENT_SERVER|METRICS|HEALTH|ADMIN)_)?PORT")
+_LISTEN_PORT_VARIABLE = re.compile(r"((SERVER|HTTP|GRPC|LISTEN|APP|MANAGEMENT_SERVER|METRICS|HEALTH|ADMIN)_)?PORT")
 
 
 def served_by(pod: Template) -> set[int]:
@@ -12,7 +12,7 @@ def served_by(pod: Template) -> set[int]:
     declared = {port.container_port for container in pod.spec.every for port in container.ports}
     variables = (each for container in pod.spec.every for each in container.env)
     return declared | {
-        int(each.value) for each in variables if each.value.isdecimal() and _OWN_PORT.fullmatch(each.name)
+        int(each.value) for each in variables if each.value.isdecimal() and _LISTEN_PORT_VARIABLE.fullmatch(each.name)
     }
 
 
@@ -20,4 +20,8 @@ def number_of(port: int | str, pod: Template) -> int | None:
     """Resolve a port name or number to a number. Return None if no container declares the name."""
     if isinstance(port, int) or port.isdecimal():
         return int(port)
-    return next((p.container_port for container in pod.spec.every for p in container.ports if p.name == port), None)
+    for container in pod.spec.every:
+        for declared in container.ports:
+            if declared.name == port:
+                return declared.container_port
+    return None

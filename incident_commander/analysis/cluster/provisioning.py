@@ -6,16 +6,17 @@ from datetime import UTC, datetime, timedelta
 from ...domain.cluster import Node, Pod
 from ...domain.cluster.placement import Taint
 
-ZONE, ARCHITECTURE = "topology.kubernetes.io/zone", "kubernetes.io/arch"
+ZONE = "topology.kubernetes.io/zone"
+ARCHITECTURE = "kubernetes.io/arch"
 FARGATE_TAINT = "eks.amazonaws.com/compute-type"
-REMOVAL = timedelta(minutes=15)
+MAX_REMOVAL_TIME = timedelta(minutes=15)
 """How long it may take to drain and remove a node, or to delete an object."""
 _LEAVING = re.compile(r"karpenter\.sh/disrupt|ToBeDeletedByClusterAutoscaler|aws-node-termination-handler/")
 _OF_PLATFORM = re.compile(
     r"CriticalAddonsOnly|NodeWithImpairedVolumes|ClusterAutoscaler$|^aws-node-termination-handler/|not-ready$"
     r"|(karpenter\.sh|karpenter\.k8s\.aws|amazonaws\.com|kubernetes\.io|nvidia\.com|aws\.amazon\.com)/"
 )
-_POOLS = ("karpenter.sh/nodepool", "karpenter.sh/provisioner-name", "eks.amazonaws.com/nodegroup")
+_POOL_LABELS = ("karpenter.sh/nodepool", "karpenter.sh/provisioner-name", "eks.amazonaws.com/nodegroup")
 
 
 def is_leaving(node: Node) -> bool:
@@ -25,8 +26,9 @@ def is_leaving(node: Node) -> bool:
 
 def leaving_since(node: Node) -> datetime | None:
     """Return when a node was cordoned or its removal began, if the node records it."""
-    own = (each for each in node.spec.taints if _LEAVING.match(each.key) or each.key.endswith("/unschedulable"))
-    return min(filter(None, (node.metadata.deletion_timestamp, *map(_added, own))), default=None)
+    taints = (each for each in node.spec.taints if _LEAVING.match(each.key) or each.key.endswith("/unschedulable"))
+    times = [node.metadata.deletion_timestamp, *map(_time_added, taints)]
+    return min((time for time in times if time), default=None)
 
 
 def is_of_platform(key: str) -> bool:
@@ -36,7 +38,7 @@ def is_of_platform(key: str) -> bool:
 
 def pool_of(node: Node) -> str:
     """Return the Karpenter NodePool or the EKS node group that defines a node's labels and taints, if there is one."""
-    return next((node.metadata.labels[key] for key in _POOLS if key in node.metadata.labels), "")
+    return next((node.metadata.labels[key] for key in _POOL_LABELS if key in node.metadata.labels), "")
 
 
 def is_on_fargate(pod: Pod) -> bool:
@@ -44,7 +46,7 @@ def is_on_fargate(pod: Pod) -> bool:
     return pod.spec.scheduler_name == "fargate-scheduler"
 
 
-def _added(taint: Taint) -> datetime | None:
+def _time_added(taint: Taint) -> datetime | None:
     if taint.key == "ToBeDeletedByClusterAutoscaler" and re.fullmatch(r"[0-9]{10}", taint.value):
         return datetime.fromtimestamp(int(taint.value), UTC)
     return taint.time_added

@@ -1,19 +1,25 @@
 """Decides whether a rollout introduced a defect, in which case a rollback fixes it."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from ...domain.cluster import Container, Template, Workload, quantity
+from ...domain.cluster import Container, Pod, Template, Workload, quantity
 from ...domain.cluster.revisions import Revision, history, same_release
-from ..defects.finding import Finding, anything
+from ...domain.texts.wording import listed
+from ..defects.finding import Aspect, Finding, anything
 from ..first_symptoms import is_clearly_after
 from .apps import App
+from .kubectl import on
+from .safety import describe, source_of
 from .view import Cluster
 
-_SOON = timedelta(minutes=10)
+_MAX_DELAY_AFTER_ROLLOUT = timedelta(minutes=10)
 """A defect is attributed to a rollout if it appears within this time. Later defects may have other causes."""
-_RECENT = timedelta(hours=6)
+_MAX_ROLLOUT_AGE = timedelta(hours=6)
 """If a defect's start time is unknown, a rollout is blamed only if it happened within this period."""
+
+_UNLIMITED = "1E"
+"""A quantity that is larger than any real limit."""
 
 _Release = list[Revision]
 """A revision, followed by those that only restarted its pods."""
@@ -32,29 +38,58 @@ class BadRollout:
     later: tuple[Revision, ...]
 
 
-def introduced_by(finding: Finding, cluster: Cluster) -> BadRollout | None:
+def introduced_by(defect: Finding, cluster: Cluster) -> BadRollout | None:
     """Return the rollout that introduced a defect, or None if a rollback would not help."""
-    app, aspect = finding.app, finding.aspect
-    if app is None or aspect is None or not isinstance(app.owner, Workload):
+    app = defect.app
+    if app is None or defect.aspect is None or not isinstance(app.owner, Workload):
         return None
     releases = _releases(history(app.owner, app.stored))
-    responses, symptom = _responses(releases, app, cluster)
-    timely = releases[: len(releases) - len(responses)]
-    if len(timely) < 2:
+    responses, first_symptom = _responses(releases, app, cluster)
+    before_symptoms = releases[: len(releases) - len(responses)]
+    if len(before_symptoms) < 2:
         return None
-    *earlier, release = timely
-    target = _target(finding, app, _revisions(earlier), _revisions([release, *responses]))
-    if target is None:
+    *earlier, suspect = before_symptoms
+    target = _target(defect, app, earlier=_revisions(earlier), suspects=_revisions([suspect, *responses]))
+    if target is None or _is_ruled_out(suspect, target, defect.aspect, app, cluster):
         return None
-    is_serving = any(pod.ready and pod.is_active and target.made(pod) for pod in app.pods)
-    before, after = (Template.model_validate(each.template) for each in (target, release[0]))
-    if aspect is not anything and aspect(before) == aspect(after):
-        return None
-    if aspect is anything and _is_cleared(release, before, after, is_serving, app, cluster):
-        return None
-    if (is_serving and not app.owner.rolled_out) or _is_timely(_began(release[0], target), finding, symptom, cluster):
-        return BadRollout(release[0], target, tuple(each[0] for each in responses))
+    is_stuck = _is_serving(target, app) and not app.owner.rolled_out
+    if is_stuck or _is_timely(_began(suspect[0], target), defect, first_symptom, cluster):
+        return BadRollout(bad=suspect[0], good=target, later=tuple(release[0] for release in responses))
     return None
+
+
+def with_rollback(defect: Finding, app: App, rollout: BadRollout) -> Finding:
+    """Return a defect whose fix is to undo the rollout that introduced it."""
+    advice = _rollback_advice(app, rollout)
+    if source := source_of(app.owner):
+        advice += f" Do this in {source.kind} {source.name}, which controls its pods."
+    connective = "Then" if defect.is_symptom else "Alternatively,"
+    return replace(
+        defect,
+        rollout="" if source else rollout.bad.reference,
+        fault="bad_deploy" if defect.fault == "service_down" else defect.fault,
+        fix=f"{advice} {connective} {defect.fix[0].lower()}{defect.fix[1:]}",
+        command=describe(source, app.namespace) if source else _rollback_command(app, rollout.good),
+    )
+
+
+def _rollback_advice(app: App, rollout: BadRollout) -> str:
+    advice = (
+        f"Roll back {app.name} to revision {rollout.good.number}, because revision {rollout.bad.number} caused the "
+        "problem."
+    )
+    later = [str(revision.number) for revision in rollout.later]
+    if not later:
+        return advice
+    noun = "revisions" if len(later) > 1 else "revision"
+    return f"{advice} This also undoes the later {noun} {listed(later)}."
+
+
+def _rollback_command(app: App, target: Revision) -> str:
+    undo = on(app.owner, "rollout undo", f"--to-revision={target.number}")
+    if isinstance(app.owner, Workload) and app.owner.spec.paused:
+        return f"{on(app.owner, 'rollout resume')} && {undo}"
+    return undo
 
 
 def _releases(revisions: list[Revision]) -> list[_Release]:
@@ -73,21 +108,26 @@ def _revisions(releases: list[_Release]) -> list[Revision]:
 
 def _responses(releases: list[_Release], app: App, cluster: Cluster) -> tuple[list[_Release], float | None]:
     """Return the last releases if they began clearly after the first symptoms, and when those symptoms began."""
-    first, symptom = len(releases), None
+    first = len(releases)
+    symptom = None
     while first > 1:
         began = _began(releases[first - 1][0], releases[first - 2][-1]).timestamp()
         if (earlier := _symptom_before(began, app, cluster)) is None:
             break
-        first, symptom = first - 1, earlier
+        first -= 1
+        symptom = earlier
     return releases[first:], symptom
 
 
 def _symptom_before(at: float, app: App, cluster: Cluster) -> float | None:
     """Return when a workload's problem began, if that was clearly before a time."""
+    times = [cluster.first_symptoms.before(at, [app.service])]
     unavailable = app.owner.status.condition("Available", "False")
-    down = [unavailable.last_transition_time.timestamp()] if unavailable and unavailable.last_transition_time else []
-    times = [each for each in down if is_clearly_after(at, each)]
-    return min(filter(None, (*times, cluster.first_symptoms.before(at, [app.service]))), default=None)
+    if unavailable and unavailable.last_transition_time:
+        down_since = unavailable.last_transition_time.timestamp()
+        if is_clearly_after(at, down_since):
+            times.append(down_since)
+    return min((time for time in times if time), default=None)
 
 
 def _began(revision: Revision, preceding: Revision) -> datetime:
@@ -96,35 +136,61 @@ def _began(revision: Revision, preceding: Revision) -> datetime:
     return stored.created if stored.created >= preceding.stored.created else stored.written
 
 
-def _target(finding: Finding, app: App, earlier: list[Revision], suspects: list[Revision]) -> Revision | None:
+def _target(defect: Finding, app: App, *, earlier: list[Revision], suspects: list[Revision]) -> Revision | None:
     """Return the revision to roll back to, or None if the pods of earlier revisions fail too."""
-    if not all(any(each.made(trouble.pod) for each in suspects) for trouble in finding.explains):
+    if not all(_is_made_by(failing.pod, suspects) for failing in defect.explains):
         return None
-    old = [pod for pod in app.pods if pod.is_active and not any(each.made(pod) for each in suspects)]
-    serving = [each for each in earlier if any(pod.ready and each.made(pod) for pod in old)]
-    return None if old and not serving else (serving or earlier)[-1]
+    old_pods = [pod for pod in app.pods if pod.is_active and not _is_made_by(pod, suspects)]
+    if not old_pods:
+        return earlier[-1]
+    serving = [revision for revision in earlier if any(pod.ready and revision.made(pod) for pod in old_pods)]
+    return serving[-1] if serving else None
 
 
-def _is_timely(began: datetime, finding: Finding, symptom: float | None, cluster: Cluster) -> bool:
+def _is_made_by(pod: Pod, revisions: list[Revision]) -> bool:
+    return any(revision.made(pod) for revision in revisions)
+
+
+def _is_serving(revision: Revision, app: App) -> bool:
+    return any(pod.ready and pod.is_active and revision.made(pod) for pod in app.pods)
+
+
+def _is_timely(began: datetime, defect: Finding, symptom: float | None, cluster: Cluster) -> bool:
     """Return whether the problem began soon after a rollout. A later rollout resets the times in the pods' status."""
     if symptom is not None:
-        return symptom - began.timestamp() < _SOON.total_seconds()
-    return finding.since - began < _SOON if finding.is_dated else cluster.now - began < _RECENT
+        return symptom - began.timestamp() < _MAX_DELAY_AFTER_ROLLOUT.total_seconds()
+    return (
+        defect.since - began < _MAX_DELAY_AFTER_ROLLOUT if defect.is_dated else cluster.now - began < _MAX_ROLLOUT_AGE
+    )
 
 
-def _is_cleared(release: _Release, old: Template, new: Template, is_stuck: bool, app: App, cluster: Cluster) -> bool:
-    """Return whether a release can be ruled out as the cause of a failure when timing is the only link between them."""
-    troubled = {trouble.pod.owner for trouble in cluster.troubles if trouble.app is app}
-    works = any(pod.ready and pod.owner not in troubled and each.made(pod) for each in release for pod in app.pods)
+def _is_ruled_out(release: _Release, target: Revision, aspect: Aspect, app: App, cluster: Cluster) -> bool:
+    """Return whether a release cannot have caused a defect that depends on this aspect of the pod template."""
+    before = Template.model_validate(target.template)
+    after = Template.model_validate(release[0].template)
+    if aspect is not anything:
+        return aspect(before) == aspect(after)
+    # Timing is the only link between the release and the failure, so look for evidence against it.
     # A restart loads changed ConfigMaps and Secrets, so it is a change of its own.
-    was_restarted = len(release) > 1 and not is_stuck
-    before, after = old.spec.every, new.spec.every
-    pairs = [pair for pair in zip(before, after, strict=False) if pair[0] != pair[1]]
-    got_more = len(before) == len(after) and bool(pairs) and all(_only_got_more(*pair) for pair in pairs)
-    return works or was_restarted or got_more
+    was_restarted = len(release) > 1 and not _is_serving(target, app)
+    return was_restarted or _has_working_pods(release, app, cluster) or _only_raises_limits(before, after)
+
+
+def _has_working_pods(release: _Release, app: App, cluster: Cluster) -> bool:
+    failing_owners = {failing.pod.owner for failing in cluster.failing_pods if failing.app is app}
+    return any(pod.ready and pod.owner not in failing_owners and _is_made_by(pod, release) for pod in app.pods)
+
+
+def _only_raises_limits(before: Template, after: Template) -> bool:
+    if len(before.spec.every) != len(after.spec.every):
+        return False
+    changed = [(old, new) for old, new in zip(before.spec.every, after.spec.every, strict=True) if old != new]
+    return bool(changed) and all(_only_got_more(old, new) for old, new in changed)
 
 
 def _only_got_more(old: Container, new: Container) -> bool:
     limits = old.resources.limits
-    is_raised = all(quantity(limit) >= quantity(limits.get(name, "1E")) for name, limit in new.resources.limits.items())
+    is_raised = all(
+        quantity(limit) >= quantity(limits.get(name, _UNLIMITED)) for name, limit in new.resources.limits.items()
+    )
     return is_raised and old == new.model_copy(update={"resources": old.resources})

@@ -4,69 +4,80 @@ import re
 import shlex
 from dataclasses import replace
 
-from ...domain.cluster import KINDS, Object, Pod, Reference, Service
+from ...domain.cluster import KINDS, Container, Object, Pod, Reference, Service
 from ...domain.cluster.workloads import Managed
 from ..defects.finding import Finding, side_note_on_response
+from .failing_pods import FailingPods
 from .kubectl import kubectl, on
 from .mutations import mutation_behind
 from .view import Cluster
 
-_READS = re.compile(r"kubectl (-n \S+ )?(get|describe|logs) ")
+_READ_ONLY_COMMAND = re.compile(r"kubectl (-n \S+ )?(get|describe|logs) ")
 
 
-def made_safe(found: Finding, cluster: Cluster) -> Finding:
-    """Return a finding whose fix names the source of a setting if changing the setting itself would not last."""
-    if response := _of_response(found, cluster):
+def made_safe(defect: Finding, cluster: Cluster) -> Finding:
+    """Return a defect whose fix names the source of a setting if changing the setting itself would not last."""
+    if response := _of_response(defect, cluster):
         return response
-    return _of_injected_container(found) or _of_mutated_pod(found, cluster) or _of_controlled_object(found) or found
+    return _of_injected_container(defect) or _of_mutated_pod(defect, cluster) or _of_controlled_object(defect) or defect
 
 
-def _of_response(found: Finding, cluster: Cluster) -> Finding | None:
+def _of_response(defect: Finding, cluster: Cluster) -> Finding | None:
     """Return a side note if someone stopped or isolated something clearly after the first symptoms."""
-    if found.app is None or found.made_at is None:
+    if defect.app is None or defect.made_at is None:
         return None
-    if cluster.first_symptoms.before(found.made_at.timestamp(), [found.service]) is None:
+    if cluster.first_symptoms.before(defect.made_at.timestamp(), [defect.service]) is None:
         return None
-    return side_note_on_response(found, on(found.about or found.app.owner, "describe"))
+    return side_note_on_response(defect, on(defect.about or defect.app.owner, "describe"))
 
 
-def _of_injected_container(found: Finding) -> Finding | None:
-    if not found.app or not found.explains:
+def _of_injected_container(defect: Finding) -> Finding | None:
+    """Direct the fix to the injector if the defect is in a container that an admission webhook adds."""
+    if not defect.app or not defect.explains:
         return None
-    trouble = found.explains[0]
-    for each in trouble.pod.spec.every:
-        is_meant = re.search(rf"container {re.escape(each.name)} |image {re.escape(each.image)} ", found.what)
-        if is_meant and trouble.app.is_injected(each):
-            # The pods of an earlier revision would get the same container, so a rollback does not help either.
-            found = replace(found, aspect=None)
-            if _READS.match(found.command):
-                return found
-            fix = (
-                f"{found.fix} An admission webhook injects the container {each.name}, so make the change in the "
-                "injector's configuration, or with the pod annotations that the injector reads."
-            )
-            return replace(found, fix=fix, command=on(trouble.pod, "describe"))
+    failing = defect.explains[0]
+    container = _injected_container_in(defect.what, failing)
+    if container is None:
+        return None
+    # The pods of an earlier revision would get the same container, so a rollback does not help either.
+    defect = replace(defect, aspect=None)
+    if _READ_ONLY_COMMAND.match(defect.command):
+        return defect
+    fix = (
+        f"{defect.fix} An admission webhook injects the container {container.name}, so make the change in the "
+        "injector's configuration, or with the pod annotations that the injector reads."
+    )
+    return replace(defect, fix=fix, command=on(failing.pod, "describe"))
+
+
+def _injected_container_in(description: str, failing: FailingPods) -> Container | None:
+    for container in failing.pod.spec.every:
+        is_mentioned = f"container {container.name} " in description or f"image {container.image} " in description
+        if is_mentioned and failing.app.is_injected(container):
+            return container
     return None
 
 
-def _of_mutated_pod(found: Finding, cluster: Cluster) -> Finding | None:
+def _of_mutated_pod(defect: Finding, cluster: Cluster) -> Finding | None:
     """Replace a command that would change the template on the basis of a value that only the pod has."""
-    mutation = mutation_behind(found, cluster) if found.app else None
-    if mutation is None or (isinstance(mutation.source, Pod) and _READS.match(found.command)):
+    mutation = mutation_behind(defect, cluster) if defect.app else None
+    if mutation is None or (isinstance(mutation.source, Pod) and _READ_ONLY_COMMAND.match(defect.command)):
         return None
     source = mutation.source
-    what, command = f"{found.what} {mutation.what}", on(source, "describe")
-    return replace(found, what=what, fix=mutation.fix, command=command, about=source)
+    return replace(
+        defect, what=f"{defect.what} {mutation.what}", fix=mutation.fix, command=on(source, "describe"), about=source
+    )
 
 
-def _of_controlled_object(found: Finding) -> Finding | None:
-    if _READS.match(found.command):
+def _of_controlled_object(defect: Finding) -> Finding | None:
+    """Direct the fix to a custom resource if its controller would undo the command."""
+    if _READ_ONLY_COMMAND.match(defect.command):
         return None
-    workload = found.app.owner if found.app else None
-    for target in filter(None, (found.about, workload)):
-        if target.argument in shlex.split(found.command) and (source := source_of(target, workload)):
-            fix = f"{found.fix} Make the change in {source.kind} {source.name}, because its controller would undo it."
-            return replace(found, fix=fix, command=describe(source, target.namespace))
+    workload = defect.app.owner if defect.app else None
+    for target in filter(None, (defect.about, workload)):
+        if target.argument in shlex.split(defect.command) and (source := source_of(target, workload)):
+            fix = f"{defect.fix} Make the change in {source.kind} {source.name}, because its controller would undo it."
+            return replace(defect, fix=fix, command=describe(source, target.namespace))
     return None
 
 

@@ -14,16 +14,18 @@ from ...domain.telemetry import LogRecord
 from ..first_symptoms import FirstSymptoms
 from .addresses import Address, addresses_in
 from .apps import App, apps_in
+from .failing_pods import FailingPods, failing_pods_of
 from .names import Names
 from .provisioning import is_leaving
-from .troubles import Trouble, troubles_of
 
 T = TypeVar("T", bound=Object)
 Index = TypeVar("Index")
 
 _HOST = re.compile(r"(?://|lookup )([a-z][a-z0-9-]*)|(?<![\w./-])([a-z][a-z0-9-]*)(?:\.[a-z0-9.-]+)?:\d{2,5}\b")
-_LINES = 200
+_MAX_SEARCHED_LINES = 200
 """The number of a service's most recent log lines to search for host names."""
+_MAX_SEARCHED_CHARS = 1000
+"""How much of each line is searched, which limits the time that a very long line takes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,11 +71,15 @@ class Cluster:
         return apps_in(self.state)
 
     @cached_property
-    def troubles(self) -> list[Trouble]:
+    def failing_pods(self) -> list[FailingPods]:
         """The groups of pods that are currently failing, except the DaemonSets' pods on nodes that are leaving."""
         leaving = {node.name for node in self.nodes if is_leaving(node)}
-        found = (trouble for app in self.apps for trouble in troubles_of(app, self.now, self.events))
-        return [e for e in found if not (isinstance(e.app.owner, DaemonSet) and e.pod.spec.node_name in leaving)]
+
+        def is_expected(group: FailingPods) -> bool:
+            return isinstance(group.app.owner, DaemonSet) and group.pod.spec.node_name in leaving
+
+        groups = (group for app in self.apps for group in failing_pods_of(app, self.now, self.events))
+        return [group for group in groups if not is_expected(group)]
 
     @cached_property
     def nodes(self) -> list[Node]:
@@ -83,11 +89,11 @@ class Cluster:
     @cached_property
     def placed(self) -> Mapping[str, list[tuple[App, Pod]]]:
         """The pods on each node, keyed by node name."""
-        found: defaultdict[str, list[tuple[App, Pod]]] = defaultdict(list)
+        by_node: defaultdict[str, list[tuple[App, Pod]]] = defaultdict(list)
         for app in self.apps:
             for pod in app.pods:
-                found[pod.spec.node_name].append((app, pod))
-        return found
+                by_node[pod.spec.node_name].append((app, pod))
+        return by_node
 
     @cached_property
     def calls(self) -> list[Call]:
@@ -95,25 +101,20 @@ class Cluster:
         return [
             Call(app, address, self.find(Service, *address.service(app.namespace)))
             for app in self.apps
-            if app.counts[0]
+            if app.desired_pods
             for address in addresses_in(app.template)
         ]
 
     @cached_property
     def dependencies(self) -> Mapping[ServiceName, frozenset[ServiceName]]:
         """The direct dependencies of each service, from `callees`, configured addresses and hosts in error logs."""
-        found = defaultdict(frozenset, self.callees)
+        dependencies = defaultdict(frozenset, self.callees)
         for call in self.calls:
-            namespace, name = call.address.service(call.caller.namespace)
-            namesake = self.apps_inside(namespace).get(name)
-            servers = (call.service and self.behind(call.service)) or ([namesake] if namesake else [])
-            found[call.caller.service] |= {app.service for app in servers} - {call.caller.service}
-        served = {app.service for app in self._services}
+            dependencies[call.caller.service] |= {app.service for app in self._servers(call)} - {call.caller.service}
+        exposed = {app.service for app in self._services}
         for service, records in self._output.items():
-            errors = {record.message for record in records[-_LINES:] if record.level in ("WARN", "ERROR", "FATAL")}
-            hosts = {ServiceName(host) for line in errors for pair in _HOST.findall(line[:1000]) for host in pair}
-            found[service] |= (hosts & served) - {service}
-        return dict(found)
+            dependencies[service] |= (_hosts_in_errors(records) & exposed) - {service}
+        return dict(dependencies)
 
     @cached_property
     def needed(self) -> frozenset[ServiceName]:
@@ -125,6 +126,7 @@ class Cluster:
         return cast(T | None, self._named.get((kind.kind, namespace), {}).get(name))
 
     def inside(self, kind: type[T], namespace: str) -> list[T]:
+        """Return the objects of one kind in a namespace."""
         return cast(list[T], [*self._named.get((kind.kind, namespace), {}).values()])
 
     def lacks(self, kind: type[Object], namespace: str, name: str) -> bool:
@@ -138,12 +140,16 @@ class Cluster:
     def selected(self, namespace: str, selector: Selector) -> list[App]:
         """Return the workloads whose pods or pod template match a selector."""
         keys = [(namespace, *label) for label in selector.match_labels.items()] or [(namespace, "", "")]
-        fewest = min((self._labelled.get(key, []) for key in keys), key=len)
-        return [*dict.fromkeys(app for app, labels in fewest if selector.matches(labels))]
+        candidates = min((self._labelled.get(key, []) for key in keys), key=len)
+        return [*dict.fromkeys(app for app, labels in candidates if selector.matches(labels))]
 
     def behind(self, service: Service) -> list[App]:
         """Return the workloads that a Service selects."""
         return self._behind.get(service.path, [])
+
+    def calls_to(self, service: Service) -> list[Call]:
+        """Return the configured addresses that refer to a Service."""
+        return self._calls_by_service.get(service.path, [])
 
     def has_endpoints(self, service: Service) -> bool:
         """Return whether the EndpointSlices of a Service list a ready endpoint."""
@@ -165,22 +171,39 @@ class Cluster:
 
     def events(self, about: Object) -> list[Event]:
         """Return an object's events, latest first, excluding those of an earlier object with the same name."""
-        found = self._events.get((about.kind, about.namespace, about.name), ())
-        uid = about.metadata.uid
-        own = (e for e in found if (e.involved_object.uid == uid if e.involved_object.uid else e.last >= about.created))
-        return sorted(own, key=lambda event: event.last, reverse=True)
+        by_name = self._events.get((about.kind, about.namespace, about.name), ())
+        events = [event for event in by_name if _is_about_instance(event, about)]
+        return sorted(events, key=lambda event: event.last, reverse=True)
 
     def output(self, app: App, since: datetime) -> list[LogRecord]:
         """Return a workload's logs since the given time, latest first."""
         return [record for record in reversed(self._output.get(app.service, ())) if record.at >= since]
 
+    def _servers(self, call: Call) -> list[App]:
+        """Return the workloads behind an address, or else the workload that has the name of its host."""
+        if call.service and self.behind(call.service):
+            return self.behind(call.service)
+        namespace, name = call.address.service(call.caller.namespace)
+        namesake = self.apps_inside(namespace).get(name)
+        return [namesake] if namesake else []
+
     @cached_property
     def _named(self) -> Mapping[tuple[str, str], dict[str, Object]]:
-        found: defaultdict[tuple[str, str], dict[str, Object]] = defaultdict(dict)
+        by_name: defaultdict[tuple[str, str], dict[str, Object]] = defaultdict(dict)
         for kind, objects in self.state.objects.items():
-            for each in objects if kind != Event.kind else ():
-                found[kind, each.namespace][each.name] = each
-        return found
+            if kind == Event.kind:
+                continue
+            for each in objects:
+                by_name[kind, each.namespace][each.name] = each
+        return by_name
+
+    @cached_property
+    def _calls_by_service(self) -> Mapping[str, list[Call]]:
+        by_service: defaultdict[str, list[Call]] = defaultdict(list)
+        for call in self.calls:
+            if call.service:
+                by_service[call.service.path].append(call)
+        return by_service
 
     @cached_property
     def _with_endpoints(self) -> set[tuple[str, str]]:
@@ -199,47 +222,64 @@ class Cluster:
 
     @cached_property
     def _services(self) -> Mapping[App, list[Service]]:
-        found: defaultdict[App, list[Service]] = defaultdict(list)
+        by_app: defaultdict[App, list[Service]] = defaultdict(list)
         for service in self.state.of(Service):
             for app in self.behind(service):
-                found[app].append(service)
-        return found
+                by_app[app].append(service)
+        return by_app
 
     @cached_property
     def _services_by_name(self) -> Mapping[str, list[Service]]:
-        found: defaultdict[str, list[Service]] = defaultdict(list)
+        by_name: defaultdict[str, list[Service]] = defaultdict(list)
         for service in self.state.of(Service):
-            found[service.name].append(service)
-        return found
+            by_name[service.name].append(service)
+        return by_name
 
     @cached_property
     def _apps_by_namespace(self) -> Mapping[str, dict[str, App]]:
-        found: defaultdict[str, dict[str, App]] = defaultdict(dict)
+        by_namespace: defaultdict[str, dict[str, App]] = defaultdict(dict)
         for app in self.apps:
-            found[app.namespace][app.name] = app
-        return found
+            by_namespace[app.namespace][app.name] = app
+        return by_namespace
 
     @cached_property
     def _labelled(self) -> Mapping[tuple[str, str, str], list[tuple[App, dict[str, str]]]]:
-        found: defaultdict[tuple[str, str, str], list[tuple[App, dict[str, str]]]] = defaultdict(list)
+        """The workloads that have each label. The empty label lists all workloads of a namespace."""
+        by_label: defaultdict[tuple[str, str, str], list[tuple[App, dict[str, str]]]] = defaultdict(list)
         for app in self.apps:
             templates = (app.template, *(pod for pod in app.pods if pod.is_active))
             for labels in {tuple(each.metadata.labels.items()): each.metadata.labels for each in templates}.values():
                 for key, value in (("", ""), *labels.items()):
-                    found[app.namespace, key, value].append((app, labels))
-        return found
+                    by_label[app.namespace, key, value].append((app, labels))
+        return by_label
 
     @cached_property
     def _events(self) -> Mapping[tuple[str, str, str], list[Event]]:
-        found: defaultdict[tuple[str, str, str], list[Event]] = defaultdict(list)
+        by_object: defaultdict[tuple[str, str, str], list[Event]] = defaultdict(list)
         for event in self.state.of(Event):
             about = event.involved_object
-            found[about.kind, about.namespace, about.name].append(event)
-        return found
+            by_object[about.kind, about.namespace, about.name].append(event)
+        return by_object
 
     @cached_property
     def _output(self) -> Mapping[ServiceName, list[LogRecord]]:
-        found: defaultdict[ServiceName, list[LogRecord]] = defaultdict(list)
+        by_service: defaultdict[ServiceName, list[LogRecord]] = defaultdict(list)
         for record in self.logs:
-            found[record.service].append(record)
-        return found
+            by_service[record.service].append(record)
+        return by_service
+
+
+def _is_about_instance(event: Event, about: Object) -> bool:
+    if event.involved_object.uid:
+        return event.involved_object.uid == about.metadata.uid
+    return event.last >= about.created
+
+
+def _hosts_in_errors(records: list[LogRecord]) -> set[ServiceName]:
+    """Return the host names that a service's latest warnings and errors mention."""
+    recent = records[-_MAX_SEARCHED_LINES:]
+    hosts: set[ServiceName] = set()
+    for message in {record.message for record in recent if record.level in ("WARN", "ERROR", "FATAL")}:
+        for groups in _HOST.findall(message[:_MAX_SEARCHED_CHARS]):
+            hosts.update(groups)
+    return hosts

@@ -11,18 +11,20 @@ from ...domain.findings import Cure, FaultKind
 from ...domain.telemetry import Change
 from ..clues import Clue
 from ..cluster.apps import App
-from ..cluster.troubles import Trouble
+from ..cluster.failing_pods import FailingPods
 from ..cluster.view import Cluster
 
-PROVEN, CERTAIN, PROBABLE, POSSIBLE, LATENT = 1.0, 0.9, 0.75, 0.6, 0.3
-"""The levels of certainty that a defect has an impact.
-
-- `PROVEN`: The platform reports a failure, and the objects show why.
-- `CERTAIN`: The objects cannot work with their current configuration.
-- `PROBABLE`: Something is failing, but the reason may be elsewhere.
-- `POSSIBLE`: The state may be temporary or intended.
-- `LATENT`: Nothing is known to fail because of the defect.
-"""
+# The levels of certainty that a defect has an impact. They are set by hand, and are not probabilities.
+PROVEN = 1.0
+"""The platform reports a failure, and the objects show why."""
+CERTAIN = 0.9
+"""The objects cannot work with their current configuration."""
+PROBABLE = 0.75
+"""Something is failing, but the reason may be elsewhere."""
+POSSIBLE = 0.6
+"""The state may be temporary or intended."""
+LATENT = 0.3
+"""Nothing is known to fail because of the defect."""
 
 Aspect = Callable[[Template], object]
 """A function that extracts the part of a pod template that a defect depends on."""
@@ -74,7 +76,7 @@ class Finding:
     name: str = ""
     about: Object | None = None
     is_dated: bool = True
-    explains: tuple[Trouble, ...] = ()
+    explains: tuple[FailingPods, ...] = ()
     aspect: Aspect | None = None
     shared: str = ""
     is_symptom: bool = False
@@ -98,15 +100,15 @@ class Finding:
         return self.app.service if self.app else ServiceName(self.name)
 
 
-def side_note_on_response(found: Finding, inspection: str) -> Finding:
+def side_note_on_response(defect: Finding, inspection: str) -> Finding:
     """Return a finding as a side note that nothing offers to undo, because it came after the first symptoms.
 
     Args:
         inspection: A command that shows the changed object and changes nothing.
     """
     return replace(
-        found,
-        what=f"{found.what} That happened after the problem began, so it is not the cause.",
+        defect,
+        what=f"{defect.what} That happened after the problem began, so it is not the cause.",
         fix="This may be someone's response to the incident. Leave it in place until the cause is fixed.",
         command=inspection,
         certainty=LATENT,
@@ -116,13 +118,13 @@ def side_note_on_response(found: Finding, inspection: str) -> Finding:
 
 
 def of_pods(
-    trouble: Trouble,
+    failing: FailingPods,
+    *,
     fault: FaultKind,
     what: str,
     fix: str,
     command: str,
     aspect: Aspect | None = None,
-    *,
     certainty: float = PROVEN,
     about: Object | None = None,
     shared: str = "",
@@ -130,9 +132,19 @@ def of_pods(
 ) -> Finding:
     """Return a finding that explains a group of failing pods."""
     return Finding(
-        trouble.app, fault, what, fix, command, trouble.since, certainty,
-        about=about, explains=(trouble,), aspect=aspect, shared=shared, is_symptom=is_symptom,
-    )  # fmt: skip
+        app=failing.app,
+        fault=fault,
+        what=what,
+        fix=fix,
+        command=command,
+        since=failing.since,
+        certainty=certainty,
+        about=about,
+        explains=(failing,),
+        aspect=aspect,
+        shared=shared,
+        is_symptom=is_symptom,
+    )
 
 
 Check = Callable[[Cluster], Iterable[Finding]]

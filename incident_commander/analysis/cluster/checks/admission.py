@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from ....domain.cluster import (
+    Container,
     Job,
     LimitRange,
     Object,
@@ -41,98 +42,149 @@ _PREAMBLE = re.compile(r'^.*?(pods? "[^"]*" is (forbidden|invalid): |Error creat
 
 @dataclass(frozen=True, slots=True)
 class _Refusal:
-    """A workload with missing pods. `said` is the API server's error message, or an empty string if it is unknown."""
+    """A workload with missing pods. `message` is the API server's error, or an empty string if it is unknown."""
 
     app: App
-    said: str
+    message: str
     since: datetime
 
-    def finding(
-        self, fault: FaultKind, reason: str, fix: str, command: str, aspect: Aspect | None, about: Object | None = None
+    def defect(
+        self,
+        fault: FaultKind,
+        reason: str,
+        *,
+        fix: str,
+        command: str,
+        aspect: Aspect | None,
+        about: Object | None = None,
     ) -> Finding:
-        what = f"The pods of {self.app.name} cannot be created, because {reason}."
-        certainty, shared = PROVEN if self.said else CERTAIN, f"{about.kind} {about.path}" if about else ""
-        found = Finding(self.app, fault, what, fix, command, self.since, certainty)
-        return replace(found, about=about, aspect=aspect, shared=shared, is_dated=bool(self.said))
+        return Finding(
+            app=self.app,
+            fault=fault,
+            what=f"The pods of {self.app.name} cannot be created, because {reason}.",
+            fix=fix,
+            command=command,
+            since=self.since,
+            certainty=PROVEN if self.message else CERTAIN,
+            about=about,
+            aspect=aspect,
+            shared=f"{about.kind} {about.path}" if about else "",
+            is_dated=bool(self.message),
+        )
 
 
 def refused_pods(cluster: Cluster) -> Iterator[Finding]:
     """Find workloads that have too few pods, and the object that blocks the creation of more pods."""
     for app in cluster.apps:
-        if refusal := _refusal(app, cluster):
-            reasons = (check(refusal, cluster) for check in (_account, _quota, _limit_range, _webhook, _other))
-            if found := next(filter(None, reasons), None):
-                yield found
+        refusal = _refusal(app, cluster)
+        if refusal is None:
+            continue
+        for explain in (_account, _quota, _limit_range, _webhook, _other):
+            if defect := explain(refusal, cluster):
+                yield defect
+                break
 
 
 def _refusal(app: App, cluster: Cluster) -> _Refusal | None:
     owner = app.owner
     if isinstance(owner, Pod):
         return None
-    if isinstance(owner, Workload) and (refused := owner.refusal):
-        return _Refusal(app, refused.message, refused.last_transition_time or owner.written)
-    short: list[ReplicaSet | Job | Workload]
-    if sets := [each for each in app.stored if isinstance(each, ReplicaSet)]:
-        short = [each for each in sets if each.status.replicas < (each.spec.replicas or 0)]
-    elif isinstance(owner, Job):
-        is_waiting = not (owner.status.active or owner.status.conditions or owner.spec.suspend)
-        short = [owner] if is_waiting else []
+    if isinstance(owner, Workload) and (condition := owner.refusal):
+        return _Refusal(app, condition.message, condition.last_transition_time or owner.written)
+    for controller in sorted(_controllers_lacking_pods(app, owner), key=lambda each: each.created, reverse=True):
+        if refusal := _refusal_of(controller, app, cluster):
+            return refusal
+    return None
+
+
+def _controllers_lacking_pods(app: App, owner: Job | Workload) -> list[ReplicaSet | Job | Workload]:
+    if replica_sets := [each for each in app.stored if isinstance(each, ReplicaSet)]:
+        return [each for each in replica_sets if each.status.replicas < (each.spec.replicas or 0)]
+    if isinstance(owner, Job):
+        lacks_pods = not (owner.status.active or owner.status.conditions or owner.spec.suspend)
     else:
         existing = max(owner.status.replicas, sum(pod.is_active for pod in app.pods))
-        short = [owner] if existing < app.counts[0] or owner.status.condition("ReplicaFailure", "True") else []
-    for creator in sorted(short, key=lambda each: each.created, reverse=True):
-        events = cluster.events(creator)
-        failures = [e for e in events if e.reason == "FailedCreate" and cluster.now - e.last < _RETRIED_WITHIN]
-        if failure := creator.status.condition("ReplicaFailure", "True"):
-            said = failures[0].message if failures else failure.message
-            return _Refusal(app, said, failure.last_transition_time or creator.created)
-        created = max((e.last for e in events if e.reason == "SuccessfulCreate"), default=creator.created)
-        if failures and failures[0].last >= created:
-            return _Refusal(app, failures[0].message, min(event.first for event in failures))
-        if isinstance(creator, ReplicaSet) or not app.pods:
-            return _Refusal(app, "", creator.created)
+        lacks_pods = existing < app.desired_pods or owner.status.condition("ReplicaFailure", "True") is not None
+    return [owner] if lacks_pods else []
+
+
+def _refusal_of(controller: ReplicaSet | Job | Workload, app: App, cluster: Cluster) -> _Refusal | None:
+    """Read from a controller's conditions and events why it cannot create its pods."""
+    events = cluster.events(controller)
+    failures = [each for each in events if each.reason == "FailedCreate" and cluster.now - each.last < _RETRIED_WITHIN]
+    if condition := controller.status.condition("ReplicaFailure", "True"):
+        message = failures[0].message if failures else condition.message
+        return _Refusal(app, message, condition.last_transition_time or controller.created)
+    last_success = max((each.last for each in events if each.reason == "SuccessfulCreate"), default=controller.created)
+    if failures and failures[0].last >= last_success:
+        return _Refusal(app, failures[0].message, min(event.first for event in failures))
+    if isinstance(controller, ReplicaSet) or not app.pods:
+        return _Refusal(app, "", controller.created)
     return None
 
 
 def _account(refusal: _Refusal, cluster: Cluster) -> Finding | None:
-    app, named = refusal.app, _ACCOUNT.search(refusal.said)
-    name = named[1] if named else app.template.spec.service_account_name
-    is_missing = name not in ("", "default") and not refusal.said and cluster.lacks(ServiceAccount, app.namespace, name)
-    if not (named or is_missing) or cluster.find(ServiceAccount, app.namespace, name):
+    app = refusal.app
+    reported = _ACCOUNT.search(refusal.message)
+    name = reported[1] if reported else app.template.spec.service_account_name
+    is_missing = (
+        name not in ("", "default") and not refusal.message and cluster.lacks(ServiceAccount, app.namespace, name)
+    )
+    if not (reported or is_missing) or cluster.find(ServiceAccount, app.namespace, name):
         return None
     reason = f"their service account {name} does not exist in namespace {app.namespace}"
-    fix, command = f"Create the service account {name}.", kubectl(app.namespace, "create", "serviceaccount", name)
     if cluster.find(ServiceAccount, app.namespace, app.name):
         fix = f"Change {app.name} to use the service account {app.name}, or create the missing one."
         command = change(app, "set serviceaccount", app.name)
-    return refusal.finding("bad_config", reason, fix, command, lambda pods: pods.spec.service_account_name)
+    else:
+        fix = f"Create the service account {name}."
+        command = kubectl(app.namespace, "create", "serviceaccount", name)
+    return refusal.defect(
+        "bad_config", reason, fix=fix, command=command, aspect=lambda pods: pods.spec.service_account_name
+    )
 
 
 def _quota(refusal: _Refusal, cluster: Cluster) -> Finding | None:
     app = refusal.app
-    if named := _UNSPECIFIED.search(refusal.said):
-        reason = f"ResourceQuota {named[1]} requires every container to set {named[2]}"
-        fix = f"Set {named[2]} for each container of {app.name}, or add a LimitRange with defaults."
-        return refusal.finding("quota_exhaustion", reason, fix, change(app, "edit"), _resources)
-    named = _QUOTA.search(refusal.said)
-    if named and not cluster.state.lists_all(ResourceQuota, app.namespace):
-        reason = f"they would exceed the limit of ResourceQuota {named[1]} on {named[2]}"
-        fix = f"Raise the limit on {named[2]} in ResourceQuota {named[1]}, or reduce usage in the namespace."
-        command = kubectl(app.namespace, "edit", "resourcequota", named[1])
-        found = refusal.finding("quota_exhaustion", reason, fix, command, _resources)
-        return replace(found, shared=f"ResourceQuota {app.namespace}/{named[1]}")
-    needs = {named[2].removeprefix("count/"): quantity(named[3])} if named else {} if refusal.said else _needs(app)
-    for resource, each in needs.items():
-        if full := full_quota(cluster, app.namespace, resource.rpartition("/")[2], more=each):
-            quota, name = full
-            reason = usage(quota, name)
-            if not name.endswith("pods") and not name.startswith("count/"):
-                reason += f", and each pod needs {quantity_text(name, each)}"
-            missing = max(1, app.counts[0] - app.counts[1])
-            enough = quantity_text(name, quantity(quota.status.used.get(name, "0")) + (missing + 1) * each)
-            fix = f"Raise the limit on {name} in ResourceQuota {quota.name}, or reduce usage in the namespace."
-            command = patch(quota, {"spec": {"hard": {name: enough}}})
-            return refusal.finding("quota_exhaustion", reason, fix, command, _resources, quota)
+    if unspecified := _UNSPECIFIED.search(refusal.message):
+        name, resource = unspecified.groups()
+        reason = f"ResourceQuota {name} requires every container to set {resource}"
+        fix = f"Set {resource} for each container of {app.name}, or add a LimitRange with defaults."
+        return refusal.defect("quota_exhaustion", reason, fix=fix, command=change(app, "edit"), aspect=_resources)
+    if exceeded := _QUOTA.search(refusal.message):
+        name, resource, request = exceeded.groups()
+        if not cluster.state.lists_all(ResourceQuota, app.namespace):
+            return _unread_quota(refusal, name, resource)
+        return _exhausted_quota(refusal, {resource.removeprefix("count/"): quantity(request)}, cluster)
+    return None if refusal.message else _exhausted_quota(refusal, _needs(app), cluster)
+
+
+def _unread_quota(refusal: _Refusal, name: str, resource: str) -> Finding:
+    """Report a quota that is known only from the API server's message."""
+    namespace = refusal.app.namespace
+    reason = f"they would exceed the limit of ResourceQuota {name} on {resource}"
+    fix = f"Raise the limit on {resource} in ResourceQuota {name}, or reduce usage in the namespace."
+    command = kubectl(namespace, "edit", "resourcequota", name)
+    defect = refusal.defect("quota_exhaustion", reason, fix=fix, command=command, aspect=_resources)
+    return replace(defect, shared=f"ResourceQuota {namespace}/{name}")
+
+
+def _exhausted_quota(refusal: _Refusal, needs: dict[str, float], cluster: Cluster) -> Finding | None:
+    """Report the first quota that has too little left for what one more pod `needs`."""
+    app = refusal.app
+    for resource, per_pod in needs.items():
+        full = full_quota(cluster, app.namespace, resource.rpartition("/")[2], more=per_pod)
+        if full is None:
+            continue
+        quota, name = full
+        reason = usage(quota, name)
+        if not name.endswith("pods") and not name.startswith("count/"):
+            reason += f", and each pod needs {quantity_text(name, per_pod)}"
+        missing_pods = max(1, app.desired_pods - app.ready_pods)
+        new_limit = quantity_text(name, quantity(quota.status.used.get(name, "0")) + (missing_pods + 1) * per_pod)
+        fix = f"Raise the limit on {name} in ResourceQuota {quota.name}, or reduce usage in the namespace."
+        command = patch(quota, {"spec": {"hard": {name: new_limit}}})
+        return refusal.defect("quota_exhaustion", reason, fix=fix, command=command, aspect=_resources, about=quota)
     return None
 
 
@@ -148,68 +200,101 @@ def _needs(app: App) -> dict[str, float]:
 
 def _limit_range(refusal: _Refusal, cluster: Cluster) -> Finding | None:
     app = refusal.app
-    for limits in cluster.inside(LimitRange, app.namespace) if _RANGE.search(refusal.said) or not refusal.said else ():
-        for broken in _violations(limits, app.template):
-            fix = f"Change the requests and limits of {app.name} to fit LimitRange {limits.name}, or widen the range."
-            reason = f"LimitRange {limits.name} {broken}"
-            return refusal.finding("bad_config", reason, fix, change(app, "edit"), _resources, limits)
-    if not _RANGE.search(refusal.said):
+    is_reported = _RANGE.search(refusal.message)
+    if refusal.message and not is_reported:
         return None
-    reason = f"they violate a LimitRange of namespace {app.namespace}: {quote(_PREAMBLE.sub('', refusal.said))}"
+    for limits in cluster.inside(LimitRange, app.namespace):
+        if violation := next(_violations(limits, app.template), ""):
+            reason = f"LimitRange {limits.name} {violation}"
+            fix = f"Change the requests and limits of {app.name} to fit LimitRange {limits.name}, or widen the range."
+            return refusal.defect(
+                "bad_config", reason, fix=fix, command=change(app, "edit"), aspect=_resources, about=limits
+            )
+    if not is_reported:
+        return None
+    reason = f"they violate a LimitRange of namespace {app.namespace}: {quote(_PREAMBLE.sub('', refusal.message))}"
     fix = f"Change the requests and limits of {app.name} to fit the LimitRange, or widen the range."
-    return refusal.finding("bad_config", reason, fix, kubectl(app.namespace, "describe", "limitrange"), _resources)
+    command = kubectl(app.namespace, "describe", "limitrange")
+    return refusal.defect("bad_config", reason, fix=fix, command=command, aspect=_resources)
 
 
 def _violations(limits: LimitRange, pods: Template) -> Iterator[str]:
-    for limit in (each for each in limits.spec.limits if each.type == "Container"):
-        for container in pods.spec.every:
-            for name, value in (container.resources.requests | container.resources.limits).items():
-                if name in limit.max and quantity(value) > quantity(limit.max[name]):
-                    yield f"allows at most {amount(name, limit.max[name])}, but container {container.name} sets {value}"
-            for name, value in (container.resources.limits | container.resources.requests).items():
-                if name in limit.min and quantity(value) < quantity(limit.min[name]):
-                    least = amount(name, limit.min[name])
-                    yield f"requires at least {least}, but container {container.name} sets {value}"
+    for limit in limits.spec.limits:
+        if limit.type == "Container":
+            for container in pods.spec.every:
+                yield from _out_of_range(container, minimum=limit.min, maximum=limit.max)
+
+
+def _out_of_range(container: Container, *, minimum: dict[str, str], maximum: dict[str, str]) -> Iterator[str]:
+    resources = container.resources
+    for name, value in (resources.requests | resources.limits).items():
+        if name in maximum and quantity(value) > quantity(maximum[name]):
+            yield f"allows at most {amount(name, maximum[name])}, but container {container.name} sets {value}"
+    for name, value in (resources.limits | resources.requests).items():
+        if name in minimum and quantity(value) < quantity(minimum[name]):
+            yield f"requires at least {amount(name, minimum[name])}, but container {container.name} sets {value}"
 
 
 def _webhook(refusal: _Refusal, cluster: Cluster) -> Finding | None:
-    app = refusal.app
-    if named := _WEBHOOK_DENIED.search(refusal.said):
-        reason = f"the admission webhook {named[1]} denies them: {quote(named[2])}"
-        fix = f"Change {app.name} to meet the requirements of the webhook {named[1]}."
-        return refusal.finding("bad_config", reason, fix, change(app, "edit"), anything)
-    if not (named := _WEBHOOK_FAILED.search(refusal.said)):
-        return None
+    if denial := _WEBHOOK_DENIED.search(refusal.message):
+        reason = f"the admission webhook {denial[1]} denies them: {quote(denial[2])}"
+        fix = f"Change {refusal.app.name} to meet the requirements of the webhook {denial[1]}."
+        return refusal.defect("bad_config", reason, fix=fix, command=change(refusal.app, "edit"), aspect=anything)
+    if failure := _WEBHOOK_FAILED.search(refusal.message):
+        return _unreachable_webhook(refusal, name=failure[1], error=failure[2], cluster=cluster)
+    return None
+
+
+def _unreachable_webhook(refusal: _Refusal, *, name: str, error: str, cluster: Cluster) -> Finding:
     hooks = ((each, hook) for each in cluster.state.of(WebhookConfiguration) for hook in each.webhooks)
-    configuration, hook = next((pair for pair in hooks if pair[1].name == named[1]), (None, None))
-    reason = f"the admission webhook {named[1]} cannot be called: {quote(named[2])}"
-    server = None
-    if hook and (address := hook.client_config.service):
-        service = cluster.find(Service, address.namespace, address.name)
-        server = next(iter(cluster.behind(service)), None) if service else None
-        if cluster.lacks(Service, address.namespace, address.name) or (server and not server.counts[1]):
-            state = "has no ready pods" if server else "does not exist"
-            reason = f"the admission webhook {named[1]} calls Service {address.name}, which {state}"
-    fix = f"Restore the backend of the webhook {named[1]}, or set its failurePolicy to Ignore if pods may skip it."
+    configuration, hook = next(((each, hook) for each, hook in hooks if hook.name == name), (None, None))
+    address = hook.client_config.service if hook else None
+    server, problem = _webhook_backend(address.namespace, address.name, cluster) if address else (None, "")
+    reason = f"the admission webhook {name} {problem or f'cannot be called: {quote(error)}'}"
+    fix = f"Restore the backend of the webhook {name}, or set its failurePolicy to Ignore if pods may skip it."
     command = kubectl("", "get", "validatingwebhookconfigurations,mutatingwebhookconfigurations")
     if configuration:
         command = on(configuration, "describe")  # a webhook may enforce a policy, so no command turns it off
-    found = refusal.finding("control_plane_failure", reason, fix, command, None, configuration)
-    is_down = server is not None and any(each.app is server for each in cluster.troubles)
-    return replace(found, app=server or app, victims=(app.service,), shared=f"webhook {named[1]}", is_symptom=is_down)
+    return replace(
+        refusal.defect("control_plane_failure", reason, fix=fix, command=command, aspect=None, about=configuration),
+        app=server or refusal.app,
+        victims=(refusal.app.service,),
+        shared=f"webhook {name}",
+        is_symptom=any(failing.app is server for failing in cluster.failing_pods),
+    )
+
+
+def _webhook_backend(namespace: str, name: str, cluster: Cluster) -> tuple[App | None, str]:
+    """Return the workload behind a webhook's Service, and a clause on what is wrong with it, where these are known."""
+    if cluster.lacks(Service, namespace, name):
+        return None, f"calls Service {name}, which does not exist"
+    service = cluster.find(Service, namespace, name)
+    servers = cluster.behind(service) if service else []
+    if not servers:
+        return None, ""
+    return servers[0], "" if servers[0].ready_pods else f"calls Service {name}, which has no ready pods"
 
 
 def _other(refusal: _Refusal, cluster: Cluster) -> Finding | None:
-    app, said = refusal.app, _PREAMBLE.sub("", refusal.said)
-    if _QUOTA.search(said) or _ACCOUNT.search(said):
-        what = f"{app.name} is still missing pods, although the error that blocked them has cleared: {quote(said)}."
+    app = refusal.app
+    message = _PREAMBLE.sub("", refusal.message)
+    if _QUOTA.search(message) or _ACCOUNT.search(message):
+        what = f"{app.name} is still missing pods, although the error that blocked them has cleared: {quote(message)}."
         fix = f"Wait up to 17 minutes for Kubernetes to retry, or run a rollout restart of {app.name}."
-        return Finding(app, "bad_config", what, fix, change(app, "rollout restart"), refusal.since, POSSIBLE)
-    if not said:
+        return Finding(
+            app=app,
+            fault="bad_config",
+            what=what,
+            fix=fix,
+            command=change(app, "rollout restart"),
+            since=refusal.since,
+            certainty=POSSIBLE,
+        )
+    if not message:
         return None
     fix = f"Change the pod template of {app.name} so that the API server accepts it."
-    reason = f"the API server rejects them: {quote_line(said)}"
-    return refusal.finding("bad_config", reason, fix, change(app, "edit"), anything)
+    reason = f"the API server rejects them: {quote_line(message)}"
+    return refusal.defect("bad_config", reason, fix=fix, command=change(app, "edit"), aspect=anything)
 
 
 def _resources(pods: Template) -> object:

@@ -2,37 +2,63 @@
 
 from collections.abc import Iterator
 
-from ....domain.cluster import Autoscaler
+from ....domain.cluster import Autoscaler, Condition
 from ....domain.texts.wording import counted
 from ...defects.finding import LATENT, POSSIBLE, Finding
+from ..apps import App
 from ..kubectl import on, patch
 from ..output import quote
 from ..view import Cluster
+
+_SUGGESTED_GROWTH_FACTOR = 2
+"""The factor by which the suggested command raises maxReplicas. The autoscaler does not say how many it needs."""
 
 
 def limited_autoscaler(cluster: Cluster) -> Iterator[Finding]:
     """Find autoscalers that are at their maximum, or that cannot read their metric."""
     for scaler in cluster.state.of(Autoscaler):
         app = cluster.apps_inside(scaler.namespace).get(scaler.spec.scale_target_ref.name)
-        limited = scaler.status.condition("ScalingLimited", "True")
-        blind = scaler.status.condition("ScalingActive", "False")
         if app is None:
             continue
-        if blind and blind.reason != "ScalingDisabled":
-            what = (
-                f"The autoscaler of {app.name} cannot scale, because it cannot read its metric: {quote(blind.message)}."
-            )
-            fix = f"Check that the metrics API works, and that the containers of {app.name} have resource requests."
-            since = blind.last_transition_time or scaler.created
-            certainty = POSSIBLE if app.service in cluster.alerting else LATENT
-            yield Finding(app, "bad_config", what, fix, on(scaler, "describe"), since, certainty, about=scaler)
+        inactive = scaler.status.condition("ScalingActive", "False")
+        limited = scaler.status.condition("ScalingLimited", "True")
+        if inactive and inactive.reason != "ScalingDisabled":
+            yield _without_metric(scaler, app, inactive, cluster)
         elif limited and limited.reason == "TooManyReplicas":
-            most = scaler.spec.max_replicas
-            what = (
-                f"The autoscaler (HPA) of {app.name} is at its maximum of {counted(most, 'replica')}, and the load "
-                "requires more."
-            )
-            fix = f"Raise maxReplicas of the autoscaler {scaler.name}, or reduce the load on {app.name}."
-            command = patch(scaler, {"spec": {"maxReplicas": 2 * most}})
-            since = limited.last_transition_time or scaler.created
-            yield Finding(app, "overload", what, fix, command, since, POSSIBLE, about=scaler, is_symptom=True)
+            yield _at_maximum(scaler, app, limited)
+
+
+def _without_metric(scaler: Autoscaler, app: App, condition: Condition, cluster: Cluster) -> Finding:
+    what = f"The autoscaler of {app.name} cannot scale, because it cannot read its metric: {quote(condition.message)}."
+    fix = f"Check that the metrics API works, and that the containers of {app.name} have resource requests."
+    return Finding(
+        app=app,
+        fault="bad_config",
+        what=what,
+        fix=fix,
+        command=on(scaler, "describe"),
+        since=condition.last_transition_time or scaler.created,
+        certainty=POSSIBLE if app.service in cluster.alerting else LATENT,
+        about=scaler,
+    )
+
+
+def _at_maximum(scaler: Autoscaler, app: App, condition: Condition) -> Finding:
+    max_replicas = scaler.spec.max_replicas
+    what = (
+        f"The autoscaler (HPA) of {app.name} is at its maximum of {counted(max_replicas, 'replica')}, and the load "
+        "requires more."
+    )
+    fix = f"Raise maxReplicas of the autoscaler {scaler.name}, or reduce the load on {app.name}."
+    command = patch(scaler, {"spec": {"maxReplicas": _SUGGESTED_GROWTH_FACTOR * max_replicas}})
+    return Finding(
+        app=app,
+        fault="overload",
+        what=what,
+        fix=fix,
+        command=command,
+        since=condition.last_transition_time or scaler.created,
+        certainty=POSSIBLE,
+        about=scaler,
+        is_symptom=True,
+    )

@@ -6,16 +6,16 @@ Its components cannot be examined directly, because a managed cluster hides them
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from ....domain.cluster import Workload
+from ....domain.cluster import Pod, Workload
 from ....domain.texts.wording import duration
 from ...defects.finding import CERTAIN, Finding, of_pods
 from ..apps import App
+from ..failing_pods import FailingPods
 from ..kubectl import kubectl, patch_pods
 from ..provisioning import is_on_fargate
-from ..troubles import Trouble
 from ..view import Cluster
 
-_PATIENCE = timedelta(seconds=30)
+_MAX_RESPONSE_TIME = timedelta(seconds=30)
 """How long to wait for the scheduler or a controller to respond to a new object. They normally take seconds."""
 _COMPONENTS = frozenset(
     ("coredns", "kube-dns", "kube-proxy", "kube-scheduler", "kube-controller-manager", "kube-apiserver", "etcd")
@@ -34,23 +34,35 @@ def is_component(app: App) -> bool:
 
 
 def _scheduler(cluster: Cluster) -> Iterator[Finding]:
-    for trouble in cluster.troubles:
-        pod, app = trouble.pod, trouble.app
-        was_seen = pod.spec.node_name or any(each.type == "PodScheduled" for each in pod.status.conditions)
-        if was_seen or is_on_fargate(pod) or pod.spec.scheduling_gates or cluster.now - pod.created < _PATIENCE:
+    for failing in cluster.failing_pods:
+        pod, app = failing.pod, failing.app
+        if not _awaits_scheduler(pod) or cluster.now - pod.created < _MAX_RESPONSE_TIME:
             continue
-        scheduler, waited = pod.spec.scheduler_name, duration((cluster.now - pod.created).total_seconds())
+        scheduler = pod.spec.scheduler_name
+        waited = duration((cluster.now - pod.created).total_seconds())
         if scheduler != "default-scheduler":
             what = f"The pods of {app.name} specify the scheduler {scheduler}, which has ignored them for {waited}."
             fix = f"Start the scheduler {scheduler}, or switch {app.name} to the default scheduler."
             command = patch_pods(app, {"schedulerName": "default-scheduler"})
-            yield of_pods(trouble, "unschedulable", what, fix, command, lambda pods: pods.spec.scheduler_name)
+            yield of_pods(
+                failing,
+                fault="unschedulable",
+                what=what,
+                fix=fix,
+                command=command,
+                aspect=lambda pods: pods.spec.scheduler_name,
+            )
             continue
         what = (
             f"The scheduler (kube-scheduler) is not working: it has neither scheduled nor rejected the pending pod "
             f"{pod.name} for {waited}."
         )
-        yield _stalled("kube-scheduler", what, pod.created, app, trouble)
+        yield _stalled("kube-scheduler", what, since=pod.created, victim=app, explains=(failing,))
+
+
+def _awaits_scheduler(pod: Pod) -> bool:
+    was_processed = pod.spec.node_name or any(each.type == "PodScheduled" for each in pod.status.conditions)
+    return not (was_processed or is_on_fargate(pod) or pod.spec.scheduling_gates)
 
 
 def _controllers(cluster: Cluster) -> Iterator[Finding]:
@@ -59,19 +71,30 @@ def _controllers(cluster: Cluster) -> Iterator[Finding]:
         if not isinstance(workload, Workload) or workload.metadata.generation <= workload.status.observed_generation:
             continue
         is_dated = workload.metadata.managed_fields or workload.metadata.generation == 1
-        if is_dated and not workload.refusal and cluster.now - workload.written > _PATIENCE:
+        if is_dated and not workload.refusal and cluster.now - workload.written > _MAX_RESPONSE_TIME:
             waited = duration((cluster.now - workload.written).total_seconds())
             what = (
                 f"The controller manager (kube-controller-manager) is not working: it has not acted on a change to "
                 f"{workload.kind} {workload.name} for {waited}."
             )
-            yield _stalled("kube-controller-manager", what, workload.written, app)
+            yield _stalled("kube-controller-manager", what, since=workload.written, victim=app)
 
 
-def _stalled(component: str, what: str, since: datetime, victim: App, *explains: Trouble) -> Finding:
+def _stalled(
+    component: str, what: str, *, since: datetime, victim: App, explains: tuple[FailingPods, ...] = ()
+) -> Finding:
     fix = f"Restart {component} on the control plane. On a managed cluster such as EKS, contact the provider."
     command = kubectl("kube-system", "get", "lease", component, "-o", "yaml")
     return Finding(
-        None, "control_plane_failure", what, fix, command, since,
-        CERTAIN, name=component, shared=component, explains=explains, victims=(victim.service,),
-    )  # fmt: skip
+        app=None,
+        fault="control_plane_failure",
+        what=what,
+        fix=fix,
+        command=command,
+        since=since,
+        certainty=CERTAIN,
+        name=component,
+        shared=component,
+        explains=explains,
+        victims=(victim.service,),
+    )

@@ -1,118 +1,205 @@
 """Reports crashing containers, stuck pods and failed Jobs that no other check explains."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import timedelta
 
-from ....domain.cluster import Container, ContainerStatus, Job, Pod
+from ....domain.base import ServiceName
+from ....domain.cluster import Condition, Container, ContainerStatus, Job, Pod
 from ....domain.findings import FaultKind
 from ....domain.texts.wording import counted, duration, listed
 from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
+from ..apps import App
 from ..errors import fault_of, with_cause
+from ..failing_pods import FailingPods, keeps_ending
 from ..kubectl import on
 from ..output import errors_before, last_words, quote, quote_fully, quote_line, recent_output
-from ..troubles import Trouble, keeps_ending
 from ..view import Cluster
 
-_STUCK = timedelta(minutes=5)
+_STUCK_AFTER = timedelta(minutes=5)
 """A pod counts as stuck if it is not ready after this time, even if no error is reported."""
-_INITIALISES = timedelta(minutes=2)
-_TERSE = 100
+_STUCK_WITH_REASON_AFTER = timedelta(minutes=2)
+"""A pod counts as stuck sooner if it has a warning or waits for an init container, because that gives a reason."""
+_MAX_TERSE_ERROR_CHARS = 100
 """An error with fewer characters, including its time and logger, rarely says more than that something failed."""
 
 
 def crashing_container(cluster: Cluster) -> Iterator[Finding]:
     """Find containers that exit repeatedly, and quote their last log output."""
-    for trouble in cluster.troubles:
-        for container, status in trouble.containers:
+    for failing in cluster.failing_pods:
+        for container, status in failing.containers:
             if keeps_ending(status, cluster.now):
-                yield _crash(trouble, container, status, cluster)
+                yield _crash(failing, container, status, cluster)
 
 
 def stuck_pod(cluster: Cluster) -> Iterator[Finding]:
     """Find pods that are still not ready after a long time."""
-    for trouble in cluster.troubles:
-        app, pod, waited = trouble.app, trouble.pod, cluster.now - trouble.since
-        running = (each.name for each in pod.status.init_container_statuses if each.state.running and not each.ready)
-        declared = {each.name: each for each in pod.spec.init_containers}
-        initialising = next((declared.get(name) or Container(name=name) for name in running), None)
-        if pod.ready or waited < (_INITIALISES if initialising or trouble.warnings else _STUCK):
+    for failing in cluster.failing_pods:
+        init_container = _running_init_container(failing.pod)
+        max_wait = _STUCK_WITH_REASON_AFTER if init_container or failing.warnings else _STUCK_AFTER
+        waited = cluster.now - failing.since
+        if failing.pod.ready or waited < max_wait:
             continue
-        unready = pod.status.condition("Ready", "False")
-        what = f"A pod of {app.name} has not been ready for {duration(waited.total_seconds())}"
-        fix, command = f"Read the events and logs of the pod {pod.name}.", on(pod, "describe")
-        certainty, line = POSSIBLE if waited >= _STUCK or not app.counts[1] else LATENT, ""
-        gates = (each for each in pod.status.conditions if unready and f'gate "{each.type}"' in unready.message)
-        if initialising:
-            name, line = initialising.name, last_words(recent_output(trouble, cluster, initialising.name))
-            is_sidecar = initialising.restart_policy == "Always"
-            what += (
-                f", because its sidecar container {name} is not ready"
-                if is_sidecar
-                else f", because its init container {name} has not finished"
-            )
-            what += f" (its last output is {quote_line(line)})" if line else ""
-            fix, command = f"Find out what {name} is waiting for.", on(pod, "logs", "-c", name)
-        elif isinstance(app.owner, Job) and (sidecars := _outliving(pod)):
-            what = f"Job {app.owner.name} cannot finish: its work is done, but the sidecar {sidecars} is still running"
-            fix = f"Run {sidecars} as a native sidecar, which Kubernetes stops when the Job's work is done."
-        elif gate := next((each for each in gates if each.message or each.reason), None):
-            what += f", because its readiness gate {gate.type} reports {quote_fully(gate.message or gate.reason)}"
-            fix = f"Correct the health check that the gate reports on, or make {app.name} pass it."
-            certainty = CERTAIN if waited >= _STUCK else certainty
-        elif trouble.is_creating and (said := trouble.warning("FailedCreatePodSandBox", "FailedCreatePodContainer")):
-            what += f", because its sandbox cannot be created: {quote(said)}"
-        elif unready and unready.message:
-            what += f": {quote(unready.message)}"
-        found = of_pods(
-            trouble, "service_down", f"{what}.", fix, command, anything, certainty=certainty, is_symptom=True
-        )
-        yield with_cause(found, trouble, initialising, line, cluster) if initialising else found
+        if init_container:
+            yield _stuck_initialising(failing, init_container, waited, cluster)
+        else:
+            yield _stuck_unready(failing, waited)
 
 
 def failed_job(cluster: Cluster) -> Iterator[Finding]:
     """Find Jobs that have failed, unless a later run of the same CronJob has begun."""
     for app in cluster.apps:
         job = app.owner
-        if not isinstance(job, Job) or not (failed := job.status.condition("Failed", "True")):
-            continue
-        own = (pod for pod in app.pods if pod.owner and pod.owner.name == job.name)
-        ends = [status.ended for pod in own for status in pod.statuses if status.ended and status.ended.exit_code]
-        line = last_words(cluster.output(app, job.created))
-        fault, what = _fault(line), f"Job {job.name} has failed ({failed.reason})"
-        if any(each.reason == "OOMKilled" for each in ends):
-            fault, what = "out_of_memory", f"{what}, because its container was OOM-killed at its memory limit"
-        elif ends:
-            what += f" with exit code {ends[-1].exit_code}"
-        what += f", and its last output was {quote_line(line)}." if line else "."
-        fix = f"Read the logs of Job {job.name}, correct the cause, and run the Job again."
-        since = failed.last_transition_time or job.created
-        # A Job such as orders-migrate prepares something for the service that it is named after.
-        served = cluster.apps_inside(app.namespace).get(app.name.rpartition("-")[0])
-        victims = (served.service,) if served else ()
-        command = on(job, "logs" if ends else "describe")  # a Job that runs out of time deletes its pods
-        yield Finding(app, fault, what, fix, command, since, POSSIBLE, is_symptom=True, victims=victims)
+        if isinstance(job, Job) and (condition := job.status.condition("Failed", "True")):
+            yield _job_failure(app, job, condition, cluster)
 
 
-def _crash(trouble: Trouble, container: Container, status: ContainerStatus, cluster: Cluster) -> Finding:
-    app, ended = trouble.app, status.ended
-    code, message = (ended.exit_code, ended.message.strip()) if ended else (0, "")
-    output = recent_output(trouble, cluster, container.name)
-    line = last_words(output) or message.rpartition("\n")[2]
+def _crash(failing: FailingPods, container: Container, status: ContainerStatus, cluster: Cluster) -> Finding:
+    output = recent_output(failing, cluster, container.name)
+    termination_message = status.ended.message.strip() if status.ended else ""
+    last_line = last_words(output) or termination_message.rpartition("\n")[2]
     # A last line such as "context deadline exceeded" only says that the process gave up.
-    earlier = [] if fault_of(line) else errors_before(line, output)
-    reason = next(filter(fault_of, earlier), "") or next(
-        (e for e in reversed(earlier) if len(e) > max(len(line), _TERSE)), ""
+    earlier = [] if fault_of(last_line) else errors_before(last_line, output)
+    reason = _most_informative(earlier, last_line)
+    what = f"{failing.title(container)} {_how_it_exits(status)}"
+    what += f"; its last output was {quote_fully(last_line)}." if last_line else "."
+    if reason:
+        what += f" Before that, it logged {quote_fully(reason)}."
+    error = reason if fault_of(reason) else last_line
+    fix = f"Read the logs of the crashed container in {failing.app.name}, and fix the error that they show."
+    options = ["--previous"] if status.restart_count else []
+    command = on(failing.pod, "logs", "-c", container.name, *options)
+    defect = of_pods(
+        failing,
+        fault=_fault(error),
+        what=what,
+        fix=fix,
+        command=command,
+        aspect=anything,
+        certainty=_crash_certainty(status, error),
+        is_symptom=True,
     )
-    what = f"{trouble.title(container)} {f'crashes with exit code {code}' if code else 'keeps exiting'}"
-    what += f" and has restarted {counted(status.restart_count, 'time')}" if status.restart_count else ""
-    what += f"; its last output was {quote_fully(line)}." if line else "."
-    what += f" Before that, it logged {quote_fully(reason)}." if reason else ""
-    line = reason if fault_of(reason) else line
-    fix = f"Read the logs of the crashed container in {app.name}, and fix the error that they show."
-    command = on(trouble.pod, "logs", "-c", container.name, *(("--previous",) if status.restart_count else ()))
-    certainty = POSSIBLE if status.ready or not status.restart_count else CERTAIN if line else PROBABLE
-    found = of_pods(trouble, _fault(line), what, fix, command, anything, certainty=certainty, is_symptom=True)
-    return with_cause(found, trouble, container, line, cluster, " ".join(earlier))
+    return with_cause(defect, failing, container, error, cluster, earlier=" ".join(earlier))
+
+
+def _most_informative(errors: list[str], last_line: str) -> str:
+    """Return the latest error that states a fault, or else the first that is more detailed than the last line."""
+    for error in errors:
+        if fault_of(error):
+            return error
+    return next((error for error in reversed(errors) if len(error) > max(len(last_line), _MAX_TERSE_ERROR_CHARS)), "")
+
+
+def _how_it_exits(status: ContainerStatus) -> str:
+    exit_code = status.ended.exit_code if status.ended else 0
+    how = f"crashes with exit code {exit_code}" if exit_code else "keeps exiting"
+    return f"{how} and has restarted {counted(status.restart_count, 'time')}" if status.restart_count else how
+
+
+def _crash_certainty(status: ContainerStatus, error: str) -> float:
+    if status.ready or not status.restart_count:
+        return POSSIBLE
+    return CERTAIN if error else PROBABLE
+
+
+def _running_init_container(pod: Pod) -> Container | None:
+    for status in pod.status.init_container_statuses:
+        if status.state.running and not status.ready:
+            declared = {container.name: container for container in pod.spec.init_containers}
+            return declared.get(status.name) or Container(name=status.name)
+    return None
+
+
+def _stuck(failing: FailingPods, waited: timedelta, detail: str = "") -> Finding:
+    """Return the defect of a stuck pod. `detail` continues the sentence that describes it."""
+    what = f"A pod of {failing.app.name} has not been ready for {duration(waited.total_seconds())}{detail}."
+    return of_pods(
+        failing,
+        fault="service_down",
+        what=what,
+        fix=f"Read the events and logs of the pod {failing.pod.name}.",
+        command=on(failing.pod, "describe"),
+        aspect=anything,
+        certainty=POSSIBLE if waited >= _STUCK_AFTER or not failing.app.ready_pods else LATENT,
+        is_symptom=True,
+    )
+
+
+def _stuck_initialising(failing: FailingPods, container: Container, waited: timedelta, cluster: Cluster) -> Finding:
+    name = container.name
+    if container.restart_policy == "Always":
+        detail = f", because its sidecar container {name} is not ready"
+    else:
+        detail = f", because its init container {name} has not finished"
+    line = last_words(recent_output(failing, cluster, name))
+    if line:
+        detail += f" (its last output is {quote_line(line)})"
+    defect = replace(
+        _stuck(failing, waited, detail),
+        fix=f"Find out what {name} is waiting for.",
+        command=on(failing.pod, "logs", "-c", name),
+    )
+    return with_cause(defect, failing, container, line, cluster)
+
+
+def _stuck_unready(failing: FailingPods, waited: timedelta) -> Finding:
+    app, pod = failing.app, failing.pod
+    if isinstance(app.owner, Job) and (sidecars := _outliving(pod)):
+        what = f"Job {app.owner.name} cannot finish: its work is done, but the sidecar {sidecars} is still running."
+        fix = f"Run {sidecars} as a native sidecar, which Kubernetes stops when the Job's work is done."
+        return replace(_stuck(failing, waited), what=what, fix=fix)
+    if gate := _failing_gate(pod):
+        detail = f", because its readiness gate {gate.type} reports {quote_fully(gate.message or gate.reason)}"
+        defect = _stuck(failing, waited, detail)
+        fix = f"Correct the health check that the gate reports on, or make {app.name} pass it."
+        return replace(defect, fix=fix, certainty=CERTAIN if waited >= _STUCK_AFTER else defect.certainty)
+    if failing.is_creating and (message := failing.warning("FailedCreatePodSandBox", "FailedCreatePodContainer")):
+        return _stuck(failing, waited, f", because its sandbox cannot be created: {quote(message)}")
+    unready = pod.status.condition("Ready", "False")
+    return _stuck(failing, waited, f": {quote(unready.message)}" if unready and unready.message else "")
+
+
+def _failing_gate(pod: Pod) -> Condition | None:
+    """Return the readiness gate that keeps a pod unready, if the gate gives a reason."""
+    unready = pod.status.condition("Ready", "False")
+    if unready is None:
+        return None
+    gates = (each for each in pod.status.conditions if f'gate "{each.type}"' in unready.message)
+    return next((gate for gate in gates if gate.message or gate.reason), None)
+
+
+def _job_failure(app: App, job: Job, condition: Condition, cluster: Cluster) -> Finding:
+    pods = (pod for pod in app.pods if pod.owner and pod.owner.name == job.name)
+    ends = (status.ended for pod in pods for status in pod.statuses)
+    crashes = [ended for ended in ends if ended and ended.exit_code]
+    line = last_words(cluster.output(app, job.created))
+    fault = _fault(line)
+    what = f"Job {job.name} has failed ({condition.reason})"
+    if any(crash.reason == "OOMKilled" for crash in crashes):
+        fault = "out_of_memory"
+        what += ", because its container was OOM-killed at its memory limit"
+    elif crashes:
+        what += f" with exit code {crashes[-1].exit_code}"
+    what += f", and its last output was {quote_line(line)}." if line else "."
+    fix = f"Read the logs of Job {job.name}, correct the cause, and run the Job again."
+    command = on(job, "logs" if crashes else "describe")  # a Job that runs out of time deletes its pods
+    return Finding(
+        app=app,
+        fault=fault,
+        what=what,
+        fix=fix,
+        command=command,
+        since=condition.last_transition_time or job.created,
+        certainty=POSSIBLE,
+        is_symptom=True,
+        victims=_prepared_by(app, cluster),
+    )
+
+
+def _prepared_by(job: App, cluster: Cluster) -> tuple[ServiceName, ...]:
+    """Return the service that a Job is named after. A Job such as orders-migrate prepares something for it."""
+    app = cluster.apps_inside(job.namespace).get(job.name.rpartition("-")[0])
+    return (app.service,) if app else ()
 
 
 def _outliving(pod: Pod) -> str:

@@ -1,6 +1,5 @@
 """Checks the addresses in environment variables against the Services of the cluster."""
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
@@ -9,12 +8,12 @@ from ....domain.cluster import Service, Template, Workload
 from ....domain.texts.wording import listed
 from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
 from ..apps import App
+from ..failing_pods import SETTLED
 from ..kubectl import change, kubectl, on, patch, patch_pods
 from ..names import core
 from ..output import is_error
 from ..ports import served_by
 from ..quotas import full_quota
-from ..troubles import SETTLED
 from ..view import Call, Cluster
 from .services import misrouted
 
@@ -24,54 +23,80 @@ def wrong_address(cluster: Cluster) -> Iterator[Finding]:
 
     Also find pods that cannot resolve addresses.
     """
+    for app in cluster.apps:
+        if app.desired_pods and cluster.dependencies.get(app.service):
+            yield from _without_cluster_dns(app)
     by_caller: defaultdict[App, list[Call]] = defaultdict(list)
-    by_service: defaultdict[str, list[Call]] = defaultdict(list)
     for call in cluster.calls:
         by_caller[call.caller].append(call)
-        by_service[call.service.path if call.service else ""].append(call)
-    for app in cluster.apps:
-        if app.counts[0] and cluster.dependencies.get(app.service):
-            yield from _without_cluster_dns(app)
     for calls in by_caller.values():
-        called = {call.service.name for call in calls if call.service}
-        for call in calls:
-            if call.service is None:
-                found = _no_service(call, called, cluster)
-            else:
-                found = _other_service(call, called, cluster) or _port(call, by_service[call.service.path], cluster)
-            if found:
-                yield replace(found, certainty=PROVEN) if _is_in_errors(call, cluster) else found
+        yield from _wrong_addresses(calls, cluster)
+
+
+def _wrong_addresses(calls: list[Call], cluster: Cluster) -> Iterator[Finding]:
+    """Check the addresses of one workload. A defect is proven if the workload logs errors about its address."""
+    called = {call.service.name for call in calls if call.service}
+    for call in calls:
+        if call.service is None:
+            defect = _no_service(call, called, cluster)
+        else:
+            defect = _other_service(call, call.service, called, cluster) or _wrong_port(call, call.service, cluster)
+        if defect:
+            yield replace(defect, certainty=PROVEN) if _is_in_errors(call, cluster) else defect
 
 
 def _no_service(call: Call, called: set[str], cluster: Cluster) -> Finding | None:
-    app, address = call.caller, call.address
-    namespace, name = address.service(app.namespace)
-    is_inside = (
-        ".svc" in address.host or "." not in address.host or ("." not in name and cluster.apps_inside(namespace))
-    )
-    names, taken = cluster.service_names(app.namespace), called | {app.name}
-    named = [each for each in names.same(address.variable) if each not in taken]
-    if address.host == "localhost":
-        is_own = len(app.template.spec.containers) > 1 or address.port in served_by(app.template)
-        reason = f"but the pods behind Service {named[0]} are separate from this one" if named and not is_own else ""
-        return _readdress(call, reason, named[0], PROBABLE) if reason else None
-    known = cluster.state.lists_all(Service, namespace) or cluster.find(Service, app.namespace, name) is not None
-    if not is_inside or not known:
+    """Check an address that matches no Service. `called` names the Services in the caller's other addresses."""
+    app = call.caller
+    excluded = called | {app.name}
+    if call.address.host == "localhost":
+        return _localhost(call, excluded, cluster)
+    if not _should_match_service(call, cluster):
         return None
+    namespace, name = call.address.service(app.namespace)
     server = cluster.apps_inside(namespace).get(name)
     if server and server is not app and isinstance(server.owner, Workload) and not cluster.services_of(server):
         return None if full_quota(cluster, namespace, "services") else _unexposed(call, server)
+    return _misnamed_service(call, excluded, cluster)
+
+
+def _localhost(call: Call, excluded: set[str], cluster: Cluster) -> Finding | None:
+    """Report a variable that is named after a Service but points to the caller's own pod."""
+    template = call.caller.template
+    if len(template.spec.containers) > 1 or call.address.port in served_by(template):
+        return None
+    for name in cluster.service_names(call.caller.namespace).same(call.address.variable):
+        if name not in excluded:
+            reason = f"but the pods behind Service {name} are separate from this one"
+            return _readdress(call, reason, host=name, certainty=PROBABLE)
+    return None
+
+
+def _should_match_service(call: Call, cluster: Cluster) -> bool:
+    """Return whether an address is inside the cluster, and enough Services were read to know that it is wrong."""
+    host = call.address.host
+    namespace, name = call.address.service(call.caller.namespace)
+    is_inside = ".svc" in host or "." not in host or ("." not in name and cluster.apps_inside(namespace))
+    if not is_inside:
+        return False
+    return cluster.state.lists_all(Service, namespace) or cluster.find(Service, call.caller.namespace, name) is not None
+
+
+def _misnamed_service(call: Call, excluded: set[str], cluster: Cluster) -> Finding:
+    app = call.caller
+    namespace, name = call.address.service(app.namespace)
     missing = f"but there is no Service {name} in namespace {namespace}"
-    elsewhere = cluster.services_named(name)
-    near = next((each for each in (*names.like(name), *named) if each not in taken), None)
-    if len(elsewhere) == 1:
-        host = f"{name}.{elsewhere[0].namespace}"
-        return _readdress(call, f"{missing}; that Service is in namespace {elsewhere[0].namespace}", host, CERTAIN)
-    if near:
-        return _readdress(call, f"{missing}; the Service is named {near}", near, CERTAIN)
+    namesakes = cluster.services_named(name)
+    if len(namesakes) == 1:
+        reason = f"{missing}; that Service is in namespace {namesakes[0].namespace}"
+        return _readdress(call, reason, host=f"{name}.{namesakes[0].namespace}", certainty=CERTAIN)
+    names = cluster.service_names(app.namespace)
+    for similar in (*names.like(name), *names.same(call.address.variable)):
+        if similar not in excluded:
+            return _readdress(call, f"{missing}; the Service is named {similar}", host=similar, certainty=CERTAIN)
     # Many manifests hold the address of an optional service that is not installed.
     is_needed = name in cluster.dependencies.get(app.service, ())
-    return _readdress(call, missing, "", CERTAIN if is_needed else LATENT)
+    return _readdress(call, missing, host="", certainty=CERTAIN if is_needed else LATENT)
 
 
 def _unexposed(call: Call, server: App) -> Finding:
@@ -79,45 +104,59 @@ def _unexposed(call: Call, server: App) -> Finding:
     ports = [f"--port={call.address.port}"] if call.address.port else []
     ports += [f"--target-port={each.container_port}" for each in server.template.main.ports[:1]]
     return Finding(
-        server, "routing_misconfiguration", what, f"Create the Service {server.name} again.",
-        on(server.owner, "expose", *ports), server.owner.created, CERTAIN,
-        is_dated=False, victims=(call.caller.service,), shared=f"Service {server.owner.path}",
-    )  # fmt: skip
+        app=server,
+        fault="routing_misconfiguration",
+        what=what,
+        fix=f"Create the Service {server.name} again.",
+        command=on(server.owner, "expose", *ports),
+        since=server.owner.created,
+        certainty=CERTAIN,
+        is_dated=False,
+        victims=(call.caller.service,),
+        shared=f"Service {server.owner.path}",
+    )
 
 
-def _other_service(call: Call, called: set[str], cluster: Cluster) -> Finding | None:
+def _other_service(call: Call, service: Service, called: set[str], cluster: Cluster) -> Finding | None:
     """Report a variable that is named after one Service but contains the address of an unrelated Service."""
-    wanted, names = core(call.address.variable), cluster.service_names(call.caller.namespace)
-    if call.service is None or wanted in core(call.service.name) or core(call.service.name) in wanted:
+    intended = core(call.address.variable)
+    if intended in core(service.name) or core(service.name) in intended:
         return None
-    named = next((each for each in names.same(call.address.variable) if each not in called), None)
-    if named is None or named == call.caller.name:
+    candidates = cluster.service_names(call.caller.namespace).same(call.address.variable)
+    name = next((each for each in candidates if each not in called), None)
+    if name is None or name == call.caller.name:
         return None
-    return _readdress(call, f"although the variable's name suggests Service {named}", named, POSSIBLE)
+    return _readdress(call, f"although the variable's name suggests Service {name}", host=name, certainty=POSSIBLE)
 
 
-def _port(call: Call, others: list[Call], cluster: Cluster) -> Finding | None:
-    app, address, service = call.caller, call.address, call.service
-    if service is None or not address.port or not service.spec.ports or service.spec.type == "ExternalName":
+def _wrong_port(call: Call, service: Service, cluster: Cluster) -> Finding | None:
+    app, address = call.caller, call.address
+    ports = [each.port for each in service.spec.ports]
+    if not address.port or not ports or address.port in ports or service.spec.type == "ExternalName":
         return None
-    ports, servers = [each.port for each in service.spec.ports], cluster.behind(service)
-    served = {port for server in servers for port in served_by(server.template)}
-    if address.port in ports or (service.spec.cluster_ip == "None" and (address.port in served or not served)):
-        return None
-    offered = f"Service {service.name} serves port {listed([str(each) for each in ports])}"
-    all_agree = all(each.address.port == address.port for each in others)
-    several = len({each.caller for each in others}) > 1
-    # If every caller uses the port of the container, it is the Service that was changed.
-    if all_agree and servers and (several or (address.port in served and not _is_new(call))):
+    servers = cluster.behind(service)
+    pod_ports = {port for server in servers for port in served_by(server.template)}
+    if service.spec.cluster_ip == "None" and (address.port in pod_ports or not pod_ports):
+        return None  # the callers of a headless Service connect to its pods directly
+    offered = f"Service {service.name} serves port {listed([str(port) for port in ports])}"
+    if servers and _has_service_changed(call, cluster.calls_to(service), pod_ports):
         what = f"{offered}, but {app.name} calls it on port {address.port}."
         fix = f"Change the port of Service {service.name} to {address.port}."
         command = patch(service, [{"op": "replace", "path": "/spec/ports/0/port", "value": address.port}], "json")
-        found = misrouted(servers[0], service, what, fix, command, CERTAIN)
-        return replace(found, victims=(app.service,), shared=f"Service {service.path}")
-    is_apart = address.port_variable != address.variable
-    value = str(ports[0]) if is_apart else address.value.replace(str(address), f"{address.host}:{ports[0]}")
+        defect = misrouted(servers[0], service, what=what, fix=fix, command=command, certainty=CERTAIN)
+        return replace(defect, victims=(app.service,), shared=f"Service {service.path}")
+    has_port_variable = address.port_variable != address.variable
+    value = str(ports[0]) if has_port_variable else address.value.replace(str(address), f"{address.host}:{ports[0]}")
     what = f"The environment variable {address.port_variable} of {app.name} points to {address}, but {offered}."
-    return _misconfigured(call, what, address.port_variable, value, CERTAIN)
+    return _misconfigured(call, what, variable=address.port_variable, value=value, certainty=CERTAIN)
+
+
+def _has_service_changed(call: Call, all_calls: list[Call], pod_ports: set[int]) -> bool:
+    """Return whether the port of a Service is wrong, rather than the address that a caller has for it."""
+    if any(other.address.port != call.address.port for other in all_calls):
+        return False
+    has_several_callers = len({other.caller for other in all_calls}) > 1
+    return has_several_callers or (call.address.port in pod_ports and not _is_new(call))
 
 
 def _without_cluster_dns(app: App) -> Iterator[Finding]:
@@ -128,35 +167,47 @@ def _without_cluster_dns(app: App) -> Iterator[Finding]:
         what = f"{app.name} cannot resolve Service names, because its {setting} bypasses the cluster's DNS."
         policy = "ClusterFirstWithHostNet" if spec.host_network else "ClusterFirst"
         yield Finding(
-            app, "routing_misconfiguration", what, f"Set the dnsPolicy of {app.name} to {policy}.",
-            patch_pods(app, {"dnsPolicy": policy, "dnsConfig": None}), app.rolled_out,
-            PROBABLE if spec.dns_policy == "None" else CERTAIN,
+            app=app,
+            fault="routing_misconfiguration",
+            what=what,
+            fix=f"Set the dnsPolicy of {app.name} to {policy}.",
+            command=patch_pods(app, {"dnsPolicy": policy, "dnsConfig": None}),
+            since=app.rolled_out,
+            certainty=PROBABLE if spec.dns_policy == "None" else CERTAIN,
             aspect=lambda pods: (pods.spec.dns_policy, pods.spec.host_network),
-        )  # fmt: skip
+        )
 
 
-def _readdress(call: Call, reason: str, host: str, certainty: float) -> Finding:
+def _readdress(call: Call, reason: str, *, host: str, certainty: float) -> Finding:
     address = call.address
     what = f"The environment variable {address.variable} of {call.caller.name} points to {address}, {reason}."
-    return _misconfigured(call, what, address.variable, host and address.value.replace(address.host, host), certainty)
+    value = address.value.replace(address.host, host) if host else ""
+    return _misconfigured(call, what, variable=address.variable, value=value, certainty=certainty)
 
 
-def _misconfigured(call: Call, what: str, variable: str, value: str, certainty: float) -> Finding:
+def _misconfigured(call: Call, what: str, *, variable: str, value: str, certainty: float) -> Finding:
     """Return a finding about a wrong variable. `value` is the correct value, or an empty string if it is unknown."""
     app = call.caller
-    fix, command = (
-        f"Correct {variable} in {app.name}, or create the Service.",
-        kubectl(app.namespace, "get", "services"),
-    )
-    if value:
-        fix, command = f"Correct the address in the variable {variable} of {app.name}.", change(app, "edit")
-    if value and "/" not in value and "@" not in value:  # of a URL, only the host and the port were read
+    if not value:
+        fix = f"Correct {variable} in {app.name}, or create the Service."
+        command = kubectl(app.namespace, "get", "services")
+    elif "/" in value or "@" in value:  # of a URL, only the host and the port were read
+        fix = f"Correct the address in the variable {variable} of {app.name}."
+        command = change(app, "edit")
+    else:
         fix = f"Set {variable} to {value} in {app.name}."
         command = change(app, "set env", f"--containers={call.address.container}", f"{variable}={value}")
     return Finding(
-        app, "routing_misconfiguration", what, fix, command, app.rolled_out, certainty,
-        is_dated=False, aspect=lambda pods: _value(pods, variable),
-    )  # fmt: skip
+        app=app,
+        fault="routing_misconfiguration",
+        what=what,
+        fix=fix,
+        command=command,
+        since=app.rolled_out,
+        certainty=certainty,
+        is_dated=False,
+        aspect=lambda pods: _value(pods, variable),
+    )
 
 
 def _is_new(call: Call) -> bool:
@@ -168,11 +219,14 @@ def _is_new(call: Call) -> bool:
 
 def _is_in_errors(call: Call, cluster: Cluster) -> bool:
     """Return whether the caller has recently logged an error that mentions this host."""
-    host = re.compile(rf"(?<![\w.-]){re.escape(call.address.host)}(?![\w-])")
-    is_named = call.service is None and call.address.host != "localhost"
+    host = call.address.host_pattern
+    is_unknown_host = call.service is None and call.address.host != "localhost"
     output = cluster.output(call.caller, cluster.now - SETTLED)
     port = str(call.address.port)
-    return any(host.search(r.message) and (is_named or port in r.message) and is_error(r) for r in output)
+    return any(
+        host.search(record.message) and (is_unknown_host or port in record.message) and is_error(record)
+        for record in output
+    )
 
 
 def _value(pods: Template, variable: str) -> list[str]:

@@ -7,10 +7,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from ....domain.cluster import Container, Template
+from ...defects.explanation import Explanation
 from ...defects.finding import Finding, of_pods
+from ..apps import App
+from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_container
 from ..output import quote
-from ..troubles import Trouble
 from ..view import Cluster
 
 _FAILURES = ("ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull", "RegistryUnavailable")
@@ -26,78 +28,128 @@ _MISSING_SECRET = re.compile(r"image pull secrets \(([^)]+)\)")
 
 def unavailable_image(cluster: Cluster) -> Iterator[Finding]:
     """Find containers that are waiting for an image that the kubelet cannot pull."""
-    for trouble in cluster.troubles:
-        for container, status in trouble.containers:
-            if (waiting := status.state.waiting) is not None and waiting.reason in _FAILURES:
-                attempts = (e.message for e in trouble.warnings if f'pull image "{container.image}"' in e.message)
-                said = waiting.message if waiting.reason != "ImagePullBackOff" else next(attempts, waiting.message)
-                yield _explained(trouble, container, waiting.reason, said)
+    for failing in cluster.failing_pods:
+        for container, status in failing.containers:
+            waiting = status.state.waiting
+            if waiting is not None and waiting.reason in _FAILURES:
+                yield _pull_failure(failing, container, state=waiting.reason, message=waiting.message)
 
 
-def _explained(trouble: Trouble, container: Container, state: str, said: str) -> Finding:
-    app, image = trouble.app, container.image
-    first = image.partition("/")[0]
-    registry = first if "/" in image and ("." in first or ":" in first or first == "localhost") else "docker.io"
-    correct, edit = f"Correct the image reference in {app.name}", change(app, "edit")
-    said = said.replace(f' "{image}"', "")
-
-    def finding(reason: str, fix: str, command: str) -> Finding:
-        what = f"The image {image} of {app.name} cannot be pulled, because {reason}."
-        return of_pods(trouble, "image_pull_failure", what, fix, command, _images)
-
-    def of_registry(reason: str, fix: str) -> Finding:
-        error = said.rpartition('": ')[2]  # what follows the address of the request
-        found = finding(f"{reason}: {quote(error)}", fix, on(trouble.pod, "describe"))
-        return replace(found, shared=f"registry {registry}", aspect=_images if app.counts[1] else _registries)
-
-    if state == "InvalidImageName":
-        return finding("its reference is not a valid image name and tag", f"{correct}.", edit)
-    if state == "ErrImageNeverPull":
-        command = patch_container(app, container, {"imagePullPolicy": "IfNotPresent"})
-        return finding(
-            "it is not on the node and its pull policy is Never",
-            "Change the imagePullPolicy so that the image can be pulled.",
-            command,
+def _pull_failure(failing: FailingPods, container: Container, *, state: str, message: str) -> Finding:
+    app, image = failing.app, container.image
+    if state == "ImagePullBackOff":  # only the events say why the last attempt failed
+        message = next(
+            (event.message for event in failing.warnings if f'pull image "{image}"' in event.message), message
         )
-    if _LIMITED.search(said):
+    message = message.replace(f' "{image}"', "")
+    registry = _registry_of(image)
+    if explanation := _not_attempted(app, container, state):
+        return _defect(failing, image, explanation)
+    if explanation := _registry_problem(failing, registry, message):
+        defect = _defect(failing, image, explanation)
+        return replace(defect, shared=f"registry {registry}", aspect=_images if app.ready_pods else _registries)
+    return _defect(failing, image, _rejection(failing, registry, state, message))
+
+
+def _defect(failing: FailingPods, image: str, explanation: Explanation) -> Finding:
+    what = f"The image {image} of {failing.app.name} cannot be pulled, because {explanation.reason}."
+    return of_pods(
+        failing, fault="image_pull_failure", what=what, fix=explanation.fix, command=explanation.command, aspect=_images
+    )
+
+
+def _registry_of(image: str) -> str:
+    host = image.partition("/")[0]
+    is_host = "." in host or ":" in host or host == "localhost"
+    return host if "/" in image and is_host else "docker.io"
+
+
+def _not_attempted(app: App, container: Container, state: str) -> Explanation | None:
+    """Explain why the kubelet does not even try to pull an image."""
+    if state == "InvalidImageName":
+        return Explanation(
+            reason="its reference is not a valid image name and tag",
+            fix=f"Correct the image reference in {app.name}.",
+            command=change(app, "edit"),
+        )
+    if state == "ErrImageNeverPull":
+        return Explanation(
+            reason="it is not on the node and its pull policy is Never",
+            fix="Change the imagePullPolicy so that the image can be pulled.",
+            command=patch_container(app, container, {"imagePullPolicy": "IfNotPresent"}),
+        )
+    return None
+
+
+def _registry_problem(failing: FailingPods, registry: str, message: str) -> Explanation | None:
+    """Explain a failure that affects every image in a registry."""
+    if _LIMITED.search(message):
+        reason = f"the rate limit of the registry {registry} has been reached"
         fix = f"Pull from a mirror, or sign in to {registry} to get a higher limit."
-        return of_registry(f"the rate limit of the registry {registry} has been reached", fix)
-    if _UNRESOLVED.search(said):
-        fix = f"Correct the name of the registry in {app.name}, or repair DNS on the nodes."
-        return of_registry(f"the node cannot resolve the registry {registry} in DNS", fix)
-    if _CERTIFICATE.search(said):
+    elif _UNRESOLVED.search(message):
+        reason = f"the node cannot resolve the registry {registry} in DNS"
+        fix = f"Correct the name of the registry in {failing.app.name}, or repair DNS on the nodes."
+    elif _CERTIFICATE.search(message):
+        reason = f"the TLS connection to the registry {registry} fails"
         fix = f"Give {registry} a certificate that the nodes trust."
-        return of_registry(f"the TLS connection to the registry {registry} fails", fix)
-    if _UNREACHABLE.search(said):
+    elif _UNREACHABLE.search(message):
+        reason = f"the registry {registry} is unreachable"
         fix = f"Check that {registry} is up, and that no route or firewall rule blocks the nodes from reaching it."
-        return of_registry(f"the registry {registry} is unreachable", fix)
-    if _DENIED.search(said):
-        return finding(*_denied(trouble, registry, said))
-    if _PLATFORM.search(said):
-        return finding("it was not built for the node's platform", f"{correct}, or build it for that platform.", edit)
-    if _UNKNOWN.search(said):
-        return finding("that name and tag were not found in the registry", f"{correct}, or push the image.", edit)
+    else:
+        return None
+    error = message.rpartition('": ')[2]  # what follows the address of the request
+    return Explanation(reason=f"{reason}: {quote(error)}", fix=fix, command=on(failing.pod, "describe"))
+
+
+def _rejection(failing: FailingPods, registry: str, state: str, message: str) -> Explanation:
+    """Explain why a registry that works does not deliver an image."""
+    app = failing.app
+    correct = f"Correct the image reference in {app.name}"
+    if _DENIED.search(message):
+        return _denied(failing, registry, message)
+    if _PLATFORM.search(message):
+        return Explanation(
+            reason="it was not built for the node's platform",
+            fix=f"{correct}, or build it for that platform.",
+            command=change(app, "edit"),
+        )
+    if _UNKNOWN.search(message):
+        return Explanation(
+            reason="that name and tag were not found in the registry",
+            fix=f"{correct}, or push the image.",
+            command=change(app, "edit"),
+        )
     fix = f"Check the image name, the pull secret and the registry of {app.name}."
-    return finding(f"the kubelet reports {quote(said or state)}", fix, on(trouble.pod, "describe"))
+    return Explanation(
+        reason=f"the kubelet reports {quote(message or state)}", fix=fix, command=on(failing.pod, "describe")
+    )
 
 
-def _denied(trouble: Trouble, registry: str, said: str) -> tuple[str, str, str]:
-    app, secrets = trouble.app, [each.name for each in trouble.pod.spec.image_pull_secrets]
+def _denied(failing: FailingPods, registry: str, message: str) -> Explanation:
+    app = failing.app
     denied = f"the registry {registry} denied access"
-    if missing := _MISSING_SECRET.search(trouble.warning("FailedToRetrieveImagePullSecret")):
+    if missing := _MISSING_SECRET.search(failing.warning("FailedToRetrieveImagePullSecret")):
         name = missing[1].partition(",")[0]
         create = ("create", "secret", "docker-registry", name, f"--docker-server={registry}")
         command = kubectl(app.namespace, *create, "--docker-username=USER", "--docker-password=PASSWORD")
-        return f"{denied} and the pull secret {name} does not exist", f"Create the pull secret {name}.", command
-    if secrets:
-        fix = f"Renew the credentials in the pull secret {secrets[0]}, and check the name of the repository."
-        return f"{denied} to the credentials in the pull secret {secrets[0]}", fix, on(trouble.pod, "describe")
+        return Explanation(
+            reason=f"{denied} and the pull secret {name} does not exist",
+            fix=f"Create the pull secret {name}.",
+            command=command,
+        )
+    if secrets := failing.pod.spec.image_pull_secrets:
+        fix = f"Renew the credentials in the pull secret {secrets[0].name}, and check the name of the repository."
+        return Explanation(
+            reason=f"{denied} to the credentials in the pull secret {secrets[0].name}",
+            fix=fix,
+            command=on(failing.pod, "describe"),
+        )
     if ".ecr." in registry:
         fix = "Allow the IAM role of the nodes to pull from this ECR repository."
-        return f"{denied} to the node's credentials", fix, on(trouble.pod, "describe")
-    hint = " (it returns the same error if the repository does not exist)" if "not exist" in said else ""
+        return Explanation(reason=f"{denied} to the node's credentials", fix=fix, command=on(failing.pod, "describe"))
+    hint = " (it returns the same error if the repository does not exist)" if "not exist" in message else ""
     fix = f"Add a pull secret for {registry} to {app.name}, or correct the name of the repository."
-    return f"{denied}{hint} and the pod has no pull secret", fix, change(app, "edit")
+    return Explanation(reason=f"{denied}{hint} and the pod has no pull secret", fix=fix, command=change(app, "edit"))
 
 
 def _images(pods: Template) -> object:

@@ -2,10 +2,12 @@
 
 from collections.abc import Iterator
 from datetime import timedelta
+from typing import NamedTuple
 
 from ....domain.cluster import Ingress, Service
 from ....domain.cluster.network import BackendService
 from ....domain.texts.wording import listed
+from ...defects.explanation import Explanation
 from ...defects.finding import CERTAIN, PROBABLE, Finding
 from ..kubectl import on, patch
 from ..output import quote
@@ -17,24 +19,41 @@ _SUCCEEDED = ("SuccessfullyReconciled", "EnsuredLoadBalancer")
 report success.
 """
 _RETRIED_WITHIN = timedelta(minutes=20)
+"""The maximum age of a failure that still applies. A controller retries at least every 1000 seconds."""
+
+
+class _Route(NamedTuple):
+    """A route of an Ingress. `pointer` is the JSON pointer to its backend's Service."""
+
+    ingress: Ingress
+    pointer: str
+    path: str
+    backend: BackendService
+
+    def replace_command(self, field: str, value: object) -> str:
+        return patch(self.ingress, [{"op": "replace", "path": f"{self.pointer}/{field}", "value": value}], "json")
 
 
 def broken_ingress(cluster: Cluster) -> Iterator[Finding]:
     """Find routes to a missing Service or port, and load balancers that could not be set up."""
     for ingress in cluster.state.of(Ingress):
-        routes = [("/spec/defaultBackend", "other requests", ingress.spec.default_backend.service)]
-        for r, rule in enumerate(ingress.spec.rules):
-            for p, route in enumerate(rule.http.paths):
-                pointer = f"/spec/rules/{r}/http/paths/{p}/backend"
-                routes.append((pointer, f"{rule.host}{route.path or '/'}", route.backend.service))
-        for pointer, path, backend in routes:
-            # With this port name, the AWS Load Balancer Controller takes the backend from an annotation.
-            is_real = backend.name and backend.port.name != "use-annotation"
-            if is_real and (found := _backend(ingress, f"{pointer}/service", path, backend, cluster)):
-                yield found
+        for route in _routes(ingress):
+            if defect := _missing_service(route, cluster) or _missing_port(route, cluster):
+                yield defect
         yield from _load_balancer(ingress, cluster)
     for service in cluster.state.of(Service):
         yield from _load_balancer(service, cluster)
+
+
+def _routes(ingress: Ingress) -> list[_Route]:
+    """Return the routes of an Ingress that lead to a Service."""
+    routes = [_Route(ingress, "/spec/defaultBackend/service", "other requests", ingress.spec.default_backend.service)]
+    for rule_index, rule in enumerate(ingress.spec.rules):
+        for path_index, path in enumerate(rule.http.paths):
+            pointer = f"/spec/rules/{rule_index}/http/paths/{path_index}/backend/service"
+            routes.append(_Route(ingress, pointer, f"{rule.host}{path.path or '/'}", path.backend.service))
+    # With this port name, the AWS Load Balancer Controller takes the backend from an annotation.
+    return [route for route in routes if route.backend.name and route.backend.port.name != "use-annotation"]
 
 
 def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[Finding]:
@@ -49,35 +68,69 @@ def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[Findi
     what = f"The load balancer of {entry.kind} {entry.name} cannot be set up: {quote(latest.message)}."
     fix = f"Correct the annotations of {entry.kind} {entry.name}, or the cloud resource named in the error."
     yield Finding(
-        next(iter(apps), None), "routing_misconfiguration", what, fix, on(entry, "describe"), latest.first, PROBABLE,
-        name=entry.name, about=entry, victims=tuple(app.service for app in apps), is_symptom=True,
-    )  # fmt: skip
+        app=next(iter(apps), None),
+        fault="routing_misconfiguration",
+        what=what,
+        fix=fix,
+        command=on(entry, "describe"),
+        since=latest.first,
+        certainty=PROBABLE,
+        name=entry.name,
+        about=entry,
+        victims=tuple(app.service for app in apps),
+        is_symptom=True,
+    )
 
 
-def _backend(ingress: Ingress, pointer: str, path: str, backend: BackendService, cluster: Cluster) -> Finding | None:
-    namespace, port = ingress.namespace, backend.port.name or backend.port.number
-    service, routes = cluster.find(Service, namespace, backend.name), f"Ingress {ingress.name} routes {path} to"
-    edit: tuple[str, object] | None
-    if cluster.lacks(Service, namespace, backend.name):
-        near = next(iter(cluster.service_names(namespace).like(backend.name)), None)
-        service, edit = (cluster.find(Service, namespace, near), ("name", near)) if near else (None, None)
-        what = f"{routes} the backend Service {backend.name}, which does not exist."
-        fix = (
-            f"Route {path} to Service {near}." if near else f"Create the Service {backend.name}, or correct the route."
-        )
-    elif service and service.spec.ports and all(port not in (each.port, each.name) for each in service.spec.ports):
-        ports = [each.port for each in service.spec.ports]
-        offered = listed([*map(str, ports)])
-        what = f"{routes} port {port} of the backend Service {service.name}, which only has port {offered}."
-        fix, edit = f"Route {path} to port {ports[0]} of Service {service.name}.", ("port", {"number": ports[0]})
-    else:
+def _missing_service(route: _Route, cluster: Cluster) -> Finding | None:
+    namespace, name = route.ingress.namespace, route.backend.name
+    if not cluster.lacks(Service, namespace, name):
         return None
-    command = on(ingress, "edit")
-    if edit:
-        command = patch(ingress, [{"op": "replace", "path": f"{pointer}/{edit[0]}", "value": edit[1]}], "json")
-    app = next(iter(cluster.behind(service)), None) if service else cluster.apps_inside(namespace).get(backend.name)
+    reason = f"the backend Service {name}, which does not exist"
+    if similar := cluster.service_names(namespace).like(name):
+        explanation = Explanation(
+            reason=reason,
+            fix=f"Route {route.path} to Service {similar[0]}.",
+            command=route.replace_command("name", similar[0]),
+        )
+        return _broken_route(route, cluster.find(Service, namespace, similar[0]), explanation, cluster)
+    explanation = Explanation(
+        reason=reason, fix=f"Create the Service {name}, or correct the route.", command=on(route.ingress, "edit")
+    )
+    return _broken_route(route, None, explanation, cluster)
+
+
+def _missing_port(route: _Route, cluster: Cluster) -> Finding | None:
+    service = cluster.find(Service, route.ingress.namespace, route.backend.name)
+    port = route.backend.port.name or route.backend.port.number
+    if not service or not service.spec.ports or any(port in (each.port, each.name) for each in service.spec.ports):
+        return None
+    ports = [each.port for each in service.spec.ports]
+    explanation = Explanation(
+        reason=f"port {port} of the backend Service {service.name}, which only has port {listed([*map(str, ports)])}",
+        fix=f"Route {route.path} to port {ports[0]} of Service {service.name}.",
+        command=route.replace_command("port", {"number": ports[0]}),
+    )
+    return _broken_route(route, service, explanation, cluster)
+
+
+def _broken_route(route: _Route, intended: Service | None, explanation: Explanation, cluster: Cluster) -> Finding:
+    ingress = route.ingress
+    if intended:
+        app = next(iter(cluster.behind(intended)), None)
+    else:
+        app = cluster.apps_inside(ingress.namespace).get(route.backend.name)
     edge = cluster.state.service(ingress)
     return Finding(
-        app, "routing_misconfiguration", what, fix, command, ingress.written, CERTAIN, name=edge, about=ingress,
-        is_dated=bool(ingress.metadata.managed_fields and service), victims=(edge,),
-    )  # fmt: skip
+        app=app,
+        fault="routing_misconfiguration",
+        what=f"Ingress {ingress.name} routes {route.path} to {explanation.reason}.",
+        fix=explanation.fix,
+        command=explanation.command,
+        since=ingress.written,
+        certainty=CERTAIN,
+        name=edge,
+        about=ingress,
+        is_dated=bool(ingress.metadata.managed_fields and intended),
+        victims=(edge,),
+    )

@@ -15,43 +15,73 @@ from ..view import Cluster
 _NAME_LABEL = "kubernetes.io/metadata.name"
 _DNS_PORT = 53
 
+_Policies = defaultdict[tuple[App, str], list[NetworkPolicy]]
+"""The policies that apply to a workload in a direction, which is `Ingress` or `Egress`."""
+
 
 def blocking_policy(cluster: Cluster) -> Iterator[Finding]:
     """Find network policies that block a workload's required traffic."""
-    selecting: defaultdict[tuple[App, str], list[NetworkPolicy]] = defaultdict(list)
+    policies = _policies_by_app(cluster)
+    if not policies:
+        return
+    by_service: defaultdict[ServiceName, list[App]] = defaultdict(list)
+    for app in cluster.apps:
+        by_service[app.service].append(app)
+    running = [app for app in cluster.apps if app.desired_pods]
+    for caller in running:
+        yield from _blocked_dns(caller, policies[caller, "Egress"], cluster)
+        for callee in _callees(caller, by_service, cluster):
+            yield from _blocked_call(caller, callee, policies, cluster)
+    for app in running:
+        yield from _isolated(app, policies[app, "Ingress"], cluster)
+
+
+def _policies_by_app(cluster: Cluster) -> _Policies:
+    policies: _Policies = defaultdict(list)
     for policy in cluster.state.of(NetworkPolicy):
         for app in cluster.selected(policy.namespace, policy.spec.pod_selector):
-            for direction in () if app.template.spec.host_network else policy.spec.policy_types:
-                selecting[app, direction].append(policy)
-    if not selecting:
-        return
-    apps: defaultdict[ServiceName, list[App]] = defaultdict(list)
-    for app in cluster.apps:
-        apps[app.service].append(app)
-    for caller in (app for app in cluster.apps if app.counts[0]):
-        leaving, callees = selecting[caller, "Egress"], cluster.dependencies.get(caller.service, frozenset())
-        egress = [rule for policy in leaving for rule in policy.spec.egress]
-        if leaving and callees and not any(_allows_dns(rule, caller, cluster) for rule in egress):
-            yield _blocked(caller, leaving, f"the egress traffic of {caller.name} to DNS (port 53)", caller)
-        for name in sorted(callees):
-            near = [app for app in apps[name] if app.namespace == caller.namespace] or apps[name]
-            if len(near) != 1:
+            if app.template.spec.host_network:  # policies do not apply to such pods
                 continue
-            callee, entering = near[0], selecting[near[0], "Ingress"]
-            ports = served_by(callee.template)
-            ingress = [rule for policy in entering for rule in policy.spec.ingress]
-            allowed_in = (_opens(r, ports, callee) and _admits(r.sources, callee, caller, cluster) for r in ingress)
-            allowed_out = (_opens(r, ports, callee) and _admits(r.to, caller, callee, cluster) for r in egress)
-            if entering and not any(allowed_in):
-                yield _blocked(callee, entering, f"the ingress traffic from {caller.name} to {callee.name}", caller)
-            elif leaving and not any(allowed_out):
-                yield _blocked(caller, leaving, f"the egress traffic from {caller.name} to {callee.name}", caller)
-    for app in (app for app in cluster.apps if app.counts[0] and served_by(app.template)):
-        entering = selecting[app, "Ingress"]
-        is_aimed = any(str(policy.spec.pod_selector) for policy in entering) or app.service in cluster.alerting
-        if entering and is_aimed and not any(policy.spec.ingress for policy in entering):
-            certainty = CERTAIN if app.service in cluster.needed else POSSIBLE
-            yield _blocked(app, entering, f"all ingress traffic to {app.name}", app, certainty)
+            for direction in policy.spec.policy_types:
+                policies[app, direction].append(policy)
+    return policies
+
+
+def _callees(caller: App, by_service: defaultdict[ServiceName, list[App]], cluster: Cluster) -> Iterator[App]:
+    """Yield the workloads that a workload calls, except where several workloads could be meant."""
+    for name in sorted(cluster.dependencies.get(caller.service, ())):
+        candidates = [app for app in by_service[name] if app.namespace == caller.namespace] or by_service[name]
+        if len(candidates) == 1:
+            yield candidates[0]
+
+
+def _blocked_dns(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iterator[Finding]:
+    if not policies or not cluster.dependencies.get(app.service):
+        return
+    if not any(_allows_dns(rule, app, cluster) for policy in policies for rule in policy.spec.egress):
+        yield _blocked(app, policies, f"the egress traffic of {app.name} to DNS (port 53)", victim=app)
+
+
+def _blocked_call(caller: App, callee: App, policies: _Policies, cluster: Cluster) -> Iterator[Finding]:
+    inbound = policies[callee, "Ingress"]
+    outbound = policies[caller, "Egress"]
+    ports = served_by(callee.template)
+    ingress_rules = (rule for policy in inbound for rule in policy.spec.ingress if _opens(rule, ports, callee))
+    egress_rules = (rule for policy in outbound for rule in policy.spec.egress if _opens(rule, ports, callee))
+    if inbound and not any(_admits(rule.sources, callee, caller, cluster) for rule in ingress_rules):
+        yield _blocked(callee, inbound, f"the ingress traffic from {caller.name} to {callee.name}", victim=caller)
+    elif outbound and not any(_admits(rule.to, caller, callee, cluster) for rule in egress_rules):
+        yield _blocked(caller, outbound, f"the egress traffic from {caller.name} to {callee.name}", victim=caller)
+
+
+def _isolated(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iterator[Finding]:
+    """Report a server that accepts no traffic. A namespace's default policy counts only if the server has an alert."""
+    if not policies or not served_by(app.template) or any(policy.spec.ingress for policy in policies):
+        return
+    is_targeted = any(str(policy.spec.pod_selector) for policy in policies)
+    if is_targeted or app.service in cluster.alerting:
+        certainty = CERTAIN if app.service in cluster.needed else POSSIBLE
+        yield _blocked(app, policies, f"all ingress traffic to {app.name}", victim=app, certainty=certainty)
 
 
 def _allows_dns(rule: PolicyRule, caller: App, cluster: Cluster) -> bool:
@@ -62,42 +92,57 @@ def _allows_dns(rule: PolicyRule, caller: App, cluster: Cluster) -> bool:
 
 def _opens(rule: PolicyRule, ports: set[int], server: App | None) -> bool:
     """Return whether a rule allows any of these ports. If the ports are unknown, assume that it does."""
-    for each in rule.ports if ports else ():
+    if not rule.ports or not ports:
+        return True
+    for each in rule.ports:
         if each.port is None or (isinstance(each.port, str) and server is None):
             return True
         first = number_of(each.port, server.template) if server else int(each.port)
         if first is not None and any(first <= port <= max(first, each.end_port) for port in ports):
             return True
-    return not rule.ports or not ports
+    return False
 
 
-def _admits(peers: Sequence[Peer], own: App, other: App, cluster: Cluster) -> bool:
-    """Return whether the workload `other` is among the peers of a rule that applies to the workload `own`.
+def _admits(peers: Sequence[Peer], subject: App, other: App, cluster: Cluster) -> bool:
+    """Return whether the workload `other` is among the peers of a rule that applies to the workload `subject`.
 
     A peer is assumed to match if it is an IP block or refers to a namespace that was not read.
     """
     for peer in peers:
-        is_it = peer.pod_selector is None or peer.pod_selector.matches(other.template.metadata.labels)
-        if peer.ip_block or (is_it and _is_inside(peer, own.namespace, other.namespace, cluster)):
+        selects_pods = peer.pod_selector is None or peer.pod_selector.matches(other.template.metadata.labels)
+        if peer.ip_block or (selects_pods and _is_inside(peer, subject.namespace, other.namespace, cluster)):
             return True
     return not peers
 
 
-def _is_inside(peer: Peer, own: str, other: str, cluster: Cluster) -> bool:
-    """Return whether a peer in a policy of namespace `own` covers namespace `other`."""
-    selector, namespace = peer.namespace_selector, cluster.find(Namespace, "", other)
+def _is_inside(peer: Peer, policy_namespace: str, other: str, cluster: Cluster) -> bool:
+    """Return whether a peer of a policy in `policy_namespace` covers the namespace `other`."""
+    selector = peer.namespace_selector
+    namespace = cluster.find(Namespace, "", other)
     if selector is None:
-        return own == other
+        return policy_namespace == other
     labels = {_NAME_LABEL: other} | (namespace.metadata.labels if namespace else {})
     return selector.matches(labels) or (namespace is None and _NAME_LABEL not in str(selector))
 
 
-def _blocked(app: App, policies: list[NetworkPolicy], traffic: str, victim: App, certainty: float = CERTAIN) -> Finding:
+def _blocked(
+    app: App, policies: list[NetworkPolicy], traffic: str, *, victim: App, certainty: float = CERTAIN
+) -> Finding:
     policy = max(policies, key=lambda each: each.written)
+    fix = (
+        f"Add a rule for this traffic to the network policy {policy.name}, or delete the policy if it is not intended."
+    )
     return Finding(
-        app, "routing_misconfiguration", f"NetworkPolicy {policy.name} blocks {traffic}.",
-        f"Add a rule for this traffic to the network policy {policy.name}, or delete the policy if it is not intended.",
-        on(policy, "edit"), policy.written, certainty,
-        about=policy, is_dated=False, victims=(victim.service,), shared=f"NetworkPolicy {policy.path}",
+        app=app,
+        fault="routing_misconfiguration",
+        what=f"NetworkPolicy {policy.name} blocks {traffic}.",
+        fix=fix,
+        command=on(policy, "edit"),
+        since=policy.written,
+        certainty=certainty,
+        about=policy,
+        is_dated=False,
+        victims=(victim.service,),
+        shared=f"NetworkPolicy {policy.path}",
         made_at=min(each.created for each in policies),
-    )  # fmt: skip
+    )

@@ -7,13 +7,13 @@ from datetime import timedelta
 from ....domain.cluster import Event, Node
 from ....domain.texts.wording import duration
 from ...defects.finding import LATENT, PROBABLE, Finding, of_pods
+from ..failing_pods import FailingPods
 from ..kubectl import kubectl, on
 from ..node_agents import reported_on
 from ..output import quote_fully
-from ..troubles import Trouble
 from ..view import Cluster
 
-NEW_NODE = timedelta(minutes=5)
+MAX_NEW_NODE_TIME = timedelta(minutes=5)
 """How long it may take to add a node."""
 SCALING_UP = ("TriggeredScaleUp", "Nominated")
 """The event reasons that Cluster Autoscaler and Karpenter use to announce a new node for a pod."""
@@ -32,55 +32,72 @@ _LAUNCH_FAILED = ("ScaleUpFailed", "FailedToScaleUpGroup", "ScaleUpTimedOut")
 _OVERHEAD = re.compile(r"daemonset overhead=\{[^}]*\}, ")
 
 
-def on_fargate(trouble: Trouble, cluster: Cluster) -> Finding:
+def on_fargate(failing: FailingPods, cluster: Cluster) -> Finding:
     """Explain a pod that is waiting for Fargate. It is a defect only if Fargate reports a failure or takes too long."""
-    app, waited = trouble.app, cluster.now - trouble.pod.created
+    app = failing.app
+    waited = cluster.now - failing.pod.created
     fix = f"Check the Fargate profile that selects {app.name}, including its subnets and its pod execution role."
-    command = on(trouble.pod, "describe")
-    if said := trouble.warning("FailedScheduling"):
-        what = f"Fargate cannot start the pods of {app.name}: {quote_fully(said)}."
-        fix = f"Change {app.name} so that Fargate supports it, or run it on EC2." if "not supported" in said else fix
-        return of_pods(trouble, "unschedulable", what, fix, command, lambda pods: pods.spec)
+    command = on(failing.pod, "describe")
+    if message := failing.warning("FailedScheduling"):
+        what = f"Fargate cannot start the pods of {app.name}: {quote_fully(message)}."
+        fix = f"Change {app.name} so that Fargate supports it, or run it on EC2." if "not supported" in message else fix
+        return of_pods(
+            failing, fault="unschedulable", what=what, fix=fix, command=command, aspect=lambda pods: pods.spec
+        )
     what = f"A pod of {app.name} has been waiting for Fargate for {duration(waited.total_seconds())}."
-    return of_pods(trouble, "unschedulable", what, fix, command, certainty=PROBABLE if waited > NEW_NODE else LATENT)
+    return of_pods(
+        failing,
+        fault="unschedulable",
+        what=what,
+        fix=fix,
+        command=command,
+        certainty=PROBABLE if waited > MAX_NEW_NODE_TIME else LATENT,
+    )
 
 
-def overdue(found: Finding, trouble: Trouble, cluster: Cluster) -> Finding:
+def overdue(defect: Finding, failing: FailingPods, cluster: Cluster) -> Finding:
     """Restate a finding about a pod whose new node was announced long ago."""
-    announced = next(each.message for each in cluster.events(trouble.pod) if each.reason in SCALING_UP)
-    node = next(filter(None, (cluster.find(Node, "", name) for name in _NODE.findall(announced))), None)
-    what = f"The pods of {trouble.app.name} have been waiting too long for a new node: {quote_fully(announced)}."
+    announced = next(each.message for each in cluster.events(failing.pod) if each.reason in SCALING_UP)
+    nodes = (cluster.find(Node, "", name) for name in _NODE.findall(announced))
+    node = next((each for each in nodes if each), None)
+    what = f"The pods of {failing.app.name} have been waiting too long for a new node: {quote_fully(announced)}."
     what = f"{what} {reported_on(node, cluster) if node else _failed_launch(cluster)}".strip()
-    fix, command = "Find out why the new node does not become usable.", on(node or trouble.pod, "describe")
-    return replace(found, what=what, fix=fix, command=command, aspect=None, needs_node=True)
+    fix = "Find out why the new node does not become usable."
+    command = on(node or failing.pod, "describe")
+    return replace(defect, what=what, fix=fix, command=command, aspect=None, needs_node=True)
 
 
-def with_refusal(found: Finding, trouble: Trouble, cluster: Cluster) -> Finding | None:
+def with_refusal(defect: Finding, failing: FailingPods, cluster: Cluster) -> Finding | None:
     """Add the node autoscaler's reason for not adding a node. Return None if it has not refused."""
-    latest = next((each for each in cluster.events(trouble.pod) if each.reason in SCALING_UP or _refuses(each)), None)
+    latest = next((each for each in cluster.events(failing.pod) if each.reason in SCALING_UP or _refuses(each)), None)
     if latest is None or latest.reason in SCALING_UP:
         return None
     is_karpenter = latest.reason == "FailedScheduling"
-    who, pools = ("Karpenter", "NodePool") if is_karpenter else ("Cluster Autoscaler", "node group")
-    said = _OVERHEAD.sub("", latest.message)
-    launch = _failed_launch(cluster) if "backoff" in said else ""
-    refusal = f"{who} cannot add a node: {quote_fully(said)}. {launch}".strip()
-    command = kubectl("", "describe", "nodepools.karpenter.sh") if is_karpenter else on(trouble.pod, "describe")
-    if not (_AT_LIMIT.search(said) or _NOT_THE_POD.search(said)):
-        fix = f"Make the requirements of {trouble.app.name} match a {pools}, or add a {pools} that meets them."
-        return replace(found, what=f"{found.what} {refusal}", fix=fix, command=command)
+    autoscaler, pool_kind = ("Karpenter", "NodePool") if is_karpenter else ("Cluster Autoscaler", "node group")
+    message = _OVERHEAD.sub("", latest.message)
+    launch = _failed_launch(cluster) if "backoff" in message else ""
+    refusal = f"{autoscaler} cannot add a node: {quote_fully(message)}. {launch}".strip()
+    command = kubectl("", "describe", "nodepools.karpenter.sh") if is_karpenter else on(failing.pod, "describe")
+    if not (_AT_LIMIT.search(message) or _NOT_THE_POD.search(message)):
+        fix = f"Make the requirements of {failing.app.name} match a {pool_kind}, or add a {pool_kind} that meets them."
+        return replace(defect, what=f"{defect.what} {refusal}", fix=fix, command=command)
     # The pod would fit on a new node, so what excludes the existing nodes is not the defect, unless it is a volume.
-    lead = found.what if "volume" in found.what else f"The pods of {trouble.app.name} are waiting for a new node."
-    fix = f"Correct the problem that keeps {who} from launching nodes."
-    if _AT_LIMIT.search(said):
-        named = _POOL.search(said)
-        pool = f"NodePool {named[1]}" if named else f"the {pools}"
-        lead = f"{lead.removesuffix('.')}, but {pool} has reached its limit."
+    opening = defect.what if "volume" in defect.what else f"The pods of {failing.app.name} are waiting for a new node."
+    fix = f"Correct the problem that keeps {autoscaler} from launching nodes."
+    if _AT_LIMIT.search(message):
+        pool_name = _POOL.search(message)
+        pool = f"NodePool {pool_name[1]}" if pool_name else f"the {pool_kind}"
+        opening = f"{opening.removesuffix('.')}, but {pool} has reached its limit."
         fix = f"Raise the limit of {pool}, or free capacity on its nodes."
     return replace(
-        found, what=f"{lead} {refusal}", fix=fix, command=command, aspect=None, shared=fix,
-        needs_node=not _AT_LIMIT.search(said),
-    )  # fmt: skip
+        defect,
+        what=f"{opening} {refusal}",
+        fix=fix,
+        command=command,
+        aspect=None,
+        shared=fix,
+        needs_node=not _AT_LIMIT.search(message),
+    )
 
 
 def _refuses(event: Event) -> bool:

@@ -10,17 +10,18 @@ from ....domain.cluster import Condition, DaemonSet, Node
 from ....domain.findings import FaultKind
 from ....domain.texts.wording import listed
 from ...defects.finding import LATENT, POSSIBLE, PROVEN, Finding
+from ..apps import App
 from ..contrast import label_of
+from ..failing_pods import FailingPods
 from ..kubectl import kubectl, on
 from ..node_agents import reported_on
 from ..output import quote
 from ..provisioning import ZONE, is_leaving
-from ..troubles import Trouble
 from ..view import Cluster
 
-_JOINING = timedelta(minutes=3)
+_MAX_JOIN_TIME = timedelta(minutes=3)
 """How long a new node may stay unready while its network plugin starts."""
-_RETRIED = timedelta(seconds=30)
+_SANDBOX_GRACE_PERIOD = timedelta(seconds=30)
 """How long sandbox failures are ignored.
 
 A first attempt often fails, for example while the network plugin fetches more addresses.
@@ -32,58 +33,83 @@ _PRESSURES = {"MemoryPressure": "memory", "DiskPressure": "disk space", "PIDPres
 
 
 def failed_node(cluster: Cluster) -> Iterator[Finding]:
-    """Find nodes that cannot run pods. All failing pods on a node are reported as one finding."""
-    troubles: defaultdict[str, list[Trouble]] = defaultdict(list)
-    for trouble in cluster.troubles:
-        troubles[trouble.pod.spec.node_name].append(trouble)
+    """Find nodes that cannot run pods. All failing pods on a node are reported as one defect."""
+    by_node: defaultdict[str, list[FailingPods]] = defaultdict(list)
+    for failing in cluster.failing_pods:
+        by_node[failing.pod.spec.node_name].append(failing)
     for node in cluster.nodes:
-        if problem := min(node.problems, key=lambda each: each.type != "Ready", default=None):
-            pods = (pod for app, pod in cluster.placed.get(node.name, ()) if not isinstance(app.owner, DaemonSet))
-            if not is_leaving(node) or any(pod.is_active for pod in pods):
-                yield _by_condition(node, problem, troubles[node.name], cluster)
-    yield from _joined([each for name, own in troubles.items() for each in _by_sandboxes(name, own, cluster)], cluster)
+        problem = min(node.problems, key=lambda condition: condition.type != "Ready", default=None)
+        if problem and not _is_retired(node, cluster):
+            yield _by_condition(node, problem, by_node[node.name], cluster)
+    sandbox_failures = [defect for name, groups in by_node.items() for defect in _by_sandboxes(name, groups, cluster)]
+    yield from _with_shared_subnets(sandbox_failures, cluster)
 
 
-def _joined(findings: list[Finding], cluster: Cluster) -> Iterator[Finding]:
+def _is_retired(node: Node, cluster: Cluster) -> bool:
+    """Return whether a node is being removed on purpose, and runs nothing but DaemonSets any more."""
+    pods = (pod for app, pod in cluster.placed.get(node.name, ()) if not isinstance(app.owner, DaemonSet))
+    return is_leaving(node) and not any(pod.is_active for pod in pods)
+
+
+def _with_shared_subnets(defects: list[Finding], cluster: Cluster) -> list[Finding]:
     """Give the nodes that have no free IP address one shared cause, because they take them from the same subnets."""
-    short = [each for each in findings if each.fault == "network_fault"]
-    nodes = {each.name for each in short}
-    zones = sorted({label_of(each.explains[0].pod, ZONE, cluster) for each in short} - {""})
-    for found in findings:
-        if found.fault == "network_fault" and len(nodes) > 1:
-            where = f" in {listed(zones)}" if zones else ""
-            what = f"{len(nodes)} nodes{where} cannot start pods, because they have no free IP addresses: "
-            found = replace(
-                found, what=what + found.what.partition(": ")[2], name=zones[0] if len(zones) == 1 else "pod-network",
-                fix=f"Add IP addresses to the subnets or pod ranges of the nodes{where}.",
-                command=kubectl("", "get", "nodes", "-L", ZONE), shared="pod addresses", about=None,
-            )  # fmt: skip
-        yield found
+    exhausted = [defect for defect in defects if defect.fault == "network_fault"]
+    nodes = {defect.name for defect in exhausted}
+    if len(nodes) <= 1:
+        return defects
+    zones = sorted({label_of(defect.explains[0].pod, ZONE, cluster) for defect in exhausted} - {""})
+    where = f" in {listed(zones)}" if zones else ""
+
+    def as_shared(defect: Finding) -> Finding:
+        quotation = defect.what.partition(": ")[2]
+        return replace(
+            defect,
+            what=f"{len(nodes)} nodes{where} cannot start pods, because they have no free IP addresses: {quotation}",
+            name=zones[0] if len(zones) == 1 else "pod-network",
+            fix=f"Add IP addresses to the subnets or pod ranges of the nodes{where}.",
+            command=kubectl("", "get", "nodes", "-L", ZONE),
+            shared="pod addresses",
+            about=None,
+        )
+
+    return [as_shared(defect) if defect in exhausted else defect for defect in defects]
 
 
-def _by_condition(node: Node, problem: Condition, troubles: list[Trouble], cluster: Cluster) -> Finding:
+def _by_condition(node: Node, problem: Condition, failing_pods: list[FailingPods], cluster: Cluster) -> Finding:
     is_down = problem.type not in _PRESSURES
-    hit = [
+    affected = [
         app
         for app, pod in cluster.placed.get(node.name, ())
         if pod.status.reason == "Evicted" or (is_down and pod.status.phase not in ("Succeeded", "Failed"))
     ]
-    is_unused = all(isinstance(app.owner, DaemonSet) for app in hit)
-    is_expected = is_unused and (node.spec.unschedulable or cluster.now - node.created < _JOINING)
     what, fix = _described(node, problem)
     what = f"{what} {reported_on(node, cluster)}".strip()
     return Finding(
-        None, "node_failure", what, fix,
-        on(node, "drain", "--ignore-daemonsets") if is_down else on(node, "describe"),
-        problem.last_transition_time or node.created,
-        LATENT if is_expected else POSSIBLE if is_unused else PROVEN,
-        name=node.name, about=node, shared=f"Node {node.name}", victims=tuple(app.service for app in hit),
-        explains=tuple(troubles) if is_down else (),
-    )  # fmt: skip
+        app=None,
+        fault="node_failure",
+        what=what,
+        fix=fix,
+        command=on(node, "drain", "--ignore-daemonsets") if is_down else on(node, "describe"),
+        since=problem.last_transition_time or node.created,
+        certainty=_certainty(node, affected, cluster),
+        name=node.name,
+        about=node,
+        shared=f"Node {node.name}",
+        victims=tuple(app.service for app in affected),
+        explains=tuple(failing_pods) if is_down else (),
+    )
+
+
+def _certainty(node: Node, affected: list[App], cluster: Cluster) -> float:
+    if not all(isinstance(app.owner, DaemonSet) for app in affected):
+        return PROVEN
+    is_expected = node.spec.unschedulable or cluster.now - node.created < _MAX_JOIN_TIME
+    return LATENT if is_expected else POSSIBLE
 
 
 def _described(node: Node, problem: Condition) -> tuple[str, str]:
-    name, said = node.name, quote(problem.message or problem.reason)
+    name = node.name
+    message = quote(problem.message or problem.reason)
     if resource := _PRESSURES.get(problem.type):
         return (
             f"Node {name} is low on {resource} ({problem.type}), so it evicts pods and accepts no new ones.",
@@ -96,38 +122,52 @@ def _described(node: Node, problem: Condition) -> tuple[str, str]:
         )
     if _RUNTIME.search(problem.message):
         return (
-            f"Node {name} is not ready, because its container runtime is not working: {said}.",
+            f"Node {name} is not ready, because its container runtime is not working: {message}.",
             f"Restart the container runtime (usually containerd) on {name}, or drain the node and replace it.",
         )
     if problem.type == "NetworkUnavailable" or _NETWORK.search(problem.message):
         return (
-            f"The network plugin (CNI) of node {name} is not working: {said}.",
+            f"The network plugin (CNI) of node {name} is not working: {message}.",
             f"Check the pod of the network plugin on {name}, or drain the node and replace it.",
         )
-    return f"Node {name} is not ready: {said}.", f"Read the kubelet's log on {name}, or drain the node and replace it."
+    return (
+        f"Node {name} is not ready: {message}.",
+        f"Read the kubelet's log on {name}, or drain the node and replace it.",
+    )
 
 
-def _by_sandboxes(name: str, troubles: list[Trouble], cluster: Cluster) -> Iterator[Finding]:
+def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: Cluster) -> Iterator[Finding]:
     """Report a node whose container runtime or network plugin fails for new pods.
 
     This can happen even while the node is ready.
     """
-    for trouble in troubles:
-        if not trouble.is_creating or cluster.now - trouble.since < _RETRIED:
+    for failing in failing_pods:
+        if not failing.is_creating or cluster.now - failing.since < _SANDBOX_GRACE_PERIOD:
             continue
-        said = trouble.warning("FailedCreatePodSandBox", "NetworkNotReady")
+        message = failing.warning("FailedCreatePodSandBox", "NetworkNotReady")
         fault: FaultKind = "node_failure"
-        if _NO_ADDRESS.search(said):
-            fault, reason = "network_fault", "its network plugin has no free IP address"
+        if _NO_ADDRESS.search(message):
+            fault = "network_fault"
+            reason = "its network plugin has no free IP address"
             fix = f"Add IP addresses to the subnet or pod range of {name}, and keep new pods off the node until then."
-        elif _RUNTIME.search(said):
+        elif _RUNTIME.search(message):
             reason = "its container runtime is not working"
             fix = f"Restart the container runtime (usually containerd) on {name}, and keep new pods off it until then."
-        elif _NETWORK.search(said):
+        elif _NETWORK.search(message):
             reason = "its network plugin (CNI) is failing"
             fix = f"Check the pod of the network plugin on {name}, and keep new pods off the node until it works."
         else:
             continue
-        what = f"Node {name} cannot start pods, because {reason}: {quote(said)}."
-        found = Finding(None, fault, what, fix, kubectl("", "cordon", name), trouble.since, name=name)
-        yield replace(found, shared=f"Node {name}", explains=(trouble,), about=cluster.find(Node, "", name))
+        what = f"Node {name} cannot start pods, because {reason}: {quote(message)}."
+        yield Finding(
+            app=None,
+            fault=fault,
+            what=what,
+            fix=fix,
+            command=kubectl("", "cordon", name),
+            since=failing.since,
+            name=name,
+            shared=f"Node {name}",
+            explains=(failing,),
+            about=cluster.find(Node, "", name),
+        )

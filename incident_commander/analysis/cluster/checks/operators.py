@@ -10,73 +10,114 @@ from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
 from ..apps import App
 from ..errors import fault_of
 from ..kubectl import on
-from ..operators import Key, Operators, Report, key_of, with_owner
+from ..operator_reports import Report
+from ..operators import Key, Operators, key_of, with_owner
 from ..view import Cluster
 
-_QUOTED = 3
+_MAX_QUOTED_REPORTS = 3
+"""The maximum number of reports in a description. Those closest to the cause are kept."""
 
 
 def failing_operator(cluster: Cluster) -> Iterator[Finding]:
     """Find custom resources that have a failing condition or a repeated warning."""
     operators = cluster.index(Operators)
-    own = filter(operators.is_current, operators.objects)
-    failed = [report for each in own if not each.metadata.deletion_timestamp and (report := operators.report(each))]
-    users: dict[Key, list[App]] = {}
-    for user in cluster.apps if failed else ():
-        for report in operators.reports(operators.connected(operators.keys(user))):
-            users.setdefault(key_of(report.about), []).append(user)
-    for report in failed:
-        about, apps = report.about, users.get(key_of(report.about), [])
-        reports = operators.reports([about])
-        app = min(apps, key=lambda each: each.service not in cluster.alerting, default=None)
-        name = next((each for each in operators.known_as(about) if each in cluster.alerting), about.name)
-        has_alert = (app.service if app else ServiceName(name)) in cluster.alerting
-        certainty = (
-            PROBABLE if has_alert and (app or report.is_error) else POSSIBLE if app and report.is_firm else LATENT
-        )
-        is_release = app is not None and isinstance(app.owner, Managed) and key_of(app.owner) == key_of(about)
-        fault = fault_of(" ".join(reports[0].said)) or ("bad_deploy" if is_release else "bad_config")
-        yield Finding(
-            app, fault, _text(reports), _fix(reports[0].about), on(reports[0].about, "describe"), report.since,
-            certainty, name=name, about=about, is_symptom=True, is_dated=report.since > about.created,
-            victims=tuple(each.service for each in apps),
-            shared=" ".join(key_of(reports[0].about)), quotes=tuple(key_of(each.about) for each in reports),
-        )  # fmt: skip
+    failures = operators.failures(each for each in operators.objects if operators.is_current(each))
+    if not failures:
+        return
+    dependents: dict[Key, list[App]] = {}
+    for app in cluster.apps:
+        for report in operators.reports_behind(app):
+            dependents.setdefault(key_of(report.about), []).append(app)
+    for report in failures:
+        yield _operator_defect(report, dependents.get(key_of(report.about), []), operators)
 
 
-def with_reports(found: Finding, operators: Operators) -> Finding:
-    """Add what operators report about the object that a finding is about, or about a workload that fails."""
-    app = found.app
-    if isinstance(found.about, Namespace) and (reports := operators.of_apis_in(found.what)):
-        quotes = tuple(key_of(each.about) for each in reports)
-        return replace(found, what=f"{found.what} {_text(reports)}", fix=_fix(reports[0].about), quotes=quotes)
-    if app is None or found.quotes or not operators.objects:
-        return found
-    keys = [*(with_owner(found.about) if found.about else ()), *found.lacks]
-    namesakes = (each for _, namespace, name in found.lacks for each in operators.named(namespace, name))
-    reports = operators.reports((*operators.connected(keys), *namesakes))
-    if isinstance(found.about, Autoscaler) and (of_api := operators.of_apis_in(found.what)):
-        reports, api, cluster = [*of_api, *reports], of_api[0].about, operators.cluster
-        services = filter(None, (cluster.find(Service, each.namespace, each.name) for each in api.references))
-        server = next((each for service in services for each in cluster.behind(service)), app)
-        found = replace(found, app=server, victims=(app.service,), shared=f"API {api.name}", is_symptom=True)
-    if found.needs_node:
+def with_reports(defect: Finding, operators: Operators) -> Finding:
+    """Add what operators report about the object that a defect is about, or about a workload that fails."""
+    if isinstance(defect.about, Namespace) and (reports := operators.of_apis_in(defect.what)):
+        return replace(_quoting(defect, reports), fix=_fix(reports[0].about))
+    app = defect.app
+    if app is None or defect.quotes or not operators.objects:
+        return defect
+    reports = _reports_about(defect, operators)
+    if isinstance(defect.about, Autoscaler) and (api_reports := operators.of_apis_in(defect.what)):
+        reports = [*api_reports, *reports]
+        defect = _attributed_to_api(defect, app, api_reports[0].about, operators.cluster)
+    if defect.needs_node:
         reports = operators.of_nodes
     if reports:
-        source = reports[0].about
-        found = replace(found, fix=_fix(source), command=on(source, "describe"))
-        if found.certainty > LATENT or app.service in operators.cluster.alerting:
-            found = replace(found, certainty=max(found.certainty, CERTAIN))
-    elif found.is_symptom:
-        reports = operators.reports(operators.connected(operators.keys(app)))
-    quotes = tuple(key_of(each.about) for each in reports)
-    return replace(found, what=f"{found.what} {_text(reports)}", quotes=quotes) if reports else found
+        return _caused_by(defect, reports, has_alert=app.service in operators.cluster.alerting)
+    return _quoting(defect, operators.reports_behind(app)) if defect.is_symptom else defect
+
+
+def _operator_defect(report: Report, dependents: list[App], operators: Operators) -> Finding:
+    alerting = operators.cluster.alerting
+    about = report.about
+    reports = operators.reports([about])
+    origin = reports[0]
+    app = min(dependents, key=lambda each: each.service not in alerting, default=None)
+    name = next((each for each in operators.known_as(about) if each in alerting), about.name)
+    has_alert = (app.service if app else ServiceName(name)) in alerting
+    is_release = app is not None and isinstance(app.owner, Managed) and key_of(app.owner) == key_of(about)
+    fault = fault_of(" ".join(origin.messages)) or ("bad_deploy" if is_release else "bad_config")
+    return Finding(
+        app=app,
+        fault=fault,
+        what=_text(reports),
+        fix=_fix(origin.about),
+        command=on(origin.about, "describe"),
+        since=report.since,
+        certainty=_certainty(report, has_alert=has_alert, is_used=app is not None),
+        name=name,
+        about=about,
+        is_symptom=True,
+        is_dated=report.since > about.created,
+        victims=tuple(each.service for each in dependents),
+        shared=" ".join(key_of(origin.about)),
+        quotes=tuple(key_of(each.about) for each in reports),
+    )
+
+
+def _certainty(report: Report, *, has_alert: bool, is_used: bool) -> float:
+    if has_alert and (is_used or report.is_error):
+        return PROBABLE
+    return POSSIBLE if is_used and report.is_firm else LATENT
+
+
+def _reports_about(defect: Finding, operators: Operators) -> list[Report]:
+    """Return the failures behind the object that must be corrected, and behind the objects that are missing."""
+    keys = with_owner(defect.about) if defect.about else []
+    namesakes = (each for _, namespace, name in defect.lacks for each in operators.named(namespace, name))
+    return operators.reports((*operators.connected([*keys, *defect.lacks]), *namesakes))
+
+
+def _attributed_to_api(defect: Finding, app: App, api: Custom, cluster: Cluster) -> Finding:
+    """Move an autoscaler's defect to the workload that serves its failing metrics API."""
+    services = (cluster.find(Service, reference.namespace, reference.name) for reference in api.references)
+    servers = (server for service in services if service for server in cluster.behind(service))
+    return replace(defect, app=next(servers, app), victims=(app.service,), shared=f"API {api.name}", is_symptom=True)
+
+
+def _caused_by(defect: Finding, reports: list[Report], *, has_alert: bool) -> Finding:
+    origin = reports[0].about
+    has_impact = defect.certainty > LATENT or has_alert
+    certainty = max(defect.certainty, CERTAIN) if has_impact else defect.certainty
+    return replace(_quoting(defect, reports), fix=_fix(origin), command=on(origin, "describe"), certainty=certainty)
+
+
+def _quoting(defect: Finding, reports: list[Report]) -> Finding:
+    if not reports:
+        return defect
+    return replace(defect, what=f"{defect.what} {_text(reports)}", quotes=tuple(key_of(each.about) for each in reports))
 
 
 def _text(reports: list[Report]) -> str:
     """Quote the reports, the nearest first. A report that repeats the one behind it is left out."""
-    new = (each for at, each in enumerate(reports) if not any(e.said[0] in each.said[0] for e in reports[:at]))
-    return " ".join(map(str, reversed([*new][:_QUOTED])))
+    distinct = []
+    for index, report in enumerate(reports):
+        if not any(deeper.messages[0] in report.messages[0] for deeper in reports[:index]):
+            distinct.append(str(report))
+    return " ".join(reversed(distinct[:_MAX_QUOTED_REPORTS]))
 
 
 def _fix(source: Custom) -> str:

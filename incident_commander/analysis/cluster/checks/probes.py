@@ -1,26 +1,39 @@
 """Checks whether a probe fails because of its port, protocol, path or timing."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import cache, partial
 
 from ....domain.cluster import Container, ContainerStatus, Event, Pod, Probe, Template
 from ....domain.texts.wording import listed
-from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
+from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding, anything, of_pods
+from ..apps import App
 from ..contrast import healthy_pods, twins_of, was_ready
 from ..errors import fault_of, with_cause
+from ..failing_pods import FailingPods, keeps_ending
 from ..kubectl import change, on, patch_container
 from ..output import is_error, last_words, quote, quote_fully, recent_output
 from ..ports import number_of, served_by
-from ..troubles import Trouble, keeps_ending
 from ..view import Cluster
 
 _STARTING = timedelta(seconds=60)
 """The grace period after a readiness probe's initial delay, during which the container may still be starting."""
 _SLOW_START = timedelta(minutes=5)
-_COMPARED = 50
+"""How long a slow server may take to start. A longer initial delay is taken for a mistake."""
+_MAX_COMPARED_PODS = 50
+"""How many healthy pods are searched for the same probe, which limits the time spent on a large workload."""
+_KILLED_EXIT_CODES = (137, 143)
+"""The exit codes after SIGKILL and SIGTERM, with which the kubelet stops a container whose probe fails."""
+_SUGGESTED_READINESS_DELAY_SECONDS = 10
+"""The initial delay that a fix suggests for a readiness probe. An early failure of such a probe does no damage."""
+_MIN_SUGGESTED_STARTUP_SECONDS = 60
+"""The minimum initial delay that a fix suggests for a probe that restarts a container too early."""
+_SUGGESTED_STARTUP_FACTOR = 4
+"""By how much a fix multiplies the time to start. It is generous, because the time that is needed is unknown."""
+_SUGGESTED_TIMEOUT_FACTOR = 5
+"""By how much a fix multiplies a probe's timeout. It turns the default of 1 second into 5."""
 _STATUS = re.compile(r"statuscode: (\d{3})")
 _NO_CONNECTION = re.compile(r"connection refused|failed to connect|dial tcp|strconv|port .*not found")
 _TIMED_OUT = re.compile(r"Client\.Timeout|deadline exceeded|timed? ?out")
@@ -29,66 +42,108 @@ _OTHER_PROTOCOL = re.compile(r"malformed HTTP|transport connection broken|: EOF$
 
 @dataclass(frozen=True, slots=True)
 class _Failure:
-    """A failing probe. `said` is the kubelet's message, or an empty string if no event is available.
+    """A failing probe. `message` is the kubelet's message, or an empty string if no event is available.
 
     Attributes:
         works: Whether this probe is known to pass in another pod or at another time.
         works_in_image: Whether it is known to pass with the same image.
     """
 
-    trouble: Trouble
+    failing: FailingPods
     container: Container
     status: ContainerStatus
     name: str
     probe: Probe
-    said: str
+    message: str
     works: bool
     works_in_image: bool
 
-    def finding(self, how: str, fix: str, fields: dict[str, object] | None = None) -> Finding:
-        app = self.trouble.app
+    def defect(
+        self, how: str, fix: str, fields: Mapping[str, object] | None = None, *, certainty: float = PROVEN
+    ) -> Finding:
+        """Return the defect of this probe, with a command that sets the probe's `fields` if they are given."""
+        app = self.failing.app
         effect = "the pod receives no requests" if self.name == "readiness" else "the container is restarted"
         where = f"the container {self.container.name} of " if app.is_injected(self.container) else ""
         what = f"The {self.name} probe of {where}{app.name} {how}, so {effect}."
         command = patch_container(app, self.container, {f"{self.name}Probe": fields}) if fields else change(app, "edit")
-        return of_pods(self.trouble, "probe_failure", what, fix, command, _probes)
+        return of_pods(
+            self.failing,
+            fault="probe_failure",
+            what=what,
+            fix=fix,
+            command=command,
+            aspect=_probes,
+            certainty=certainty,
+        )
 
     @property
     def handler(self) -> str:
-        return "httpGet" if self.probe.http_get else "grpc" if self.probe.grpc else "tcpSocket"
+        """The field of the probe that holds its port."""
+        if self.probe.http_get:
+            return "httpGet"
+        return "grpc" if self.probe.grpc else "tcpSocket"
+
+    @property
+    def logs_command(self) -> str:
+        return on(self.failing.pod, "logs", "-c", self.container.name)
 
 
 def failing_probe(cluster: Cluster) -> Iterator[Finding]:
     """Find probes that keep a container unready or restart it, and identify why each probe fails."""
-    healthy = cache(partial(healthy_pods, cluster=cluster))
-    for trouble in cluster.troubles:
-        for container, status in trouble.containers:
-            for name, probe in container.probes.items():
-                event = next((each for each in trouble.warnings if _is_about(each, name, container)), None)
-                if _fails(name, status, event, cluster.now):
-                    said = event.message.partition(": ")[2].strip() if event else ""
-                    works = _works(trouble, container, name, healthy(trouble.app)[:_COMPARED])
-                    failure = _Failure(trouble, container, status, name, probe, said, *works)
-                    found = None if failure.works else _port(failure)
-                    found = found or (None if failure.works_in_image else _protocol(failure) or _path(failure))
-                    if found := found or _timing(failure, cluster):
-                        yield found
+    healthy_pods_of = cache(partial(healthy_pods, cluster=cluster))
+    for failing in cluster.failing_pods:
+        for failure in _failures(failing, healthy_pods_of, cluster.now):
+            if defect := _misconfiguration(failure) or _by_symptom(failure, cluster):
+                yield defect
 
 
-def _works(trouble: Trouble, container: Container, name: str, healthy: list[Pod]) -> tuple[bool, bool]:
+def _failures(failing: FailingPods, healthy_pods_of: Callable[[App], list[Pod]], now: datetime) -> Iterator[_Failure]:
+    for container, status in failing.containers:
+        for name, probe in container.probes.items():
+            event = _latest_failure(failing, name, container)
+            if not _fails(name, status, event, now):
+                continue
+            works, works_in_image = _works(failing, container, name, healthy_pods_of(failing.app)[:_MAX_COMPARED_PODS])
+            yield _Failure(
+                failing=failing,
+                container=container,
+                status=status,
+                name=name,
+                probe=probe,
+                message=event.message.partition(": ")[2].strip() if event else "",
+                works=works,
+                works_in_image=works_in_image,
+            )
+
+
+def _misconfiguration(failure: _Failure) -> Finding | None:
+    """Check the probe's settings, except those that are known to work elsewhere."""
+    if not failure.works and (defect := _port(failure)):
+        return defect
+    if failure.works_in_image:
+        return None
+    return _protocol(failure) or _path(failure)
+
+
+def _works(failing: FailingPods, container: Container, name: str, healthy: list[Pod]) -> tuple[bool, bool]:
     """Return whether a probe is known to be able to pass, and whether that is known for the container's image."""
-    probe, readiness = container.probes[name], container.readiness_probe
+    probe = container.probes[name]
+    readiness = container.readiness_probe
     same = [each for each in twins_of(container, healthy) if each.probes.get(name) == probe]
-    has_passed = readiness is not None and readiness.target == probe.target and was_ready(trouble.pod)
+    has_passed = readiness is not None and readiness.target == probe.target and was_ready(failing.pod)
     # An injector writes the probe together with the container, for every pod in the cluster.
-    is_known = (has_passed and name == "readiness") or trouble.app.is_injected(container)
+    is_known = (has_passed and name == "readiness") or failing.app.is_injected(container)
     return is_known or has_passed or bool(same), is_known or any(each.image == container.image for each in same)
 
 
-def _is_about(event: Event, name: str, container: Container) -> bool:
-    path = event.involved_object.field_path
-    is_its = not path or path.endswith(f"{{{container.name}}}")
-    return event.reason == "Unhealthy" and event.message.lower().startswith(name) and is_its
+def _latest_failure(failing: FailingPods, name: str, container: Container) -> Event | None:
+    for event in failing.warnings:
+        path = event.involved_object.field_path
+        is_of_container = not path or path.endswith(f"{{{container.name}}}")
+        if event.reason == "Unhealthy" and event.message.lower().startswith(name) and is_of_container:
+            return event
+    return None
 
 
 def _fails(name: str, status: ContainerStatus, event: Event | None, now: datetime) -> bool:
@@ -101,110 +156,153 @@ def _fails(name: str, status: ContainerStatus, event: Event | None, now: datetim
         return status.state.running is not None and not status.ready and not keeps_ending(status, now)
     if ended is None or event is None:
         return False
-    was_killed = event.last >= (ended.finished_at or now) - _STARTING or ended.exit_code in (137, 143)
+    was_killed = event.last >= (ended.finished_at or now) - _STARTING or ended.exit_code in _KILLED_EXIT_CODES
     fails_again = status.state.running is not None and event.last > (ended.finished_at or now)
     return was_killed and (keeps_ending(status, now) or (fails_again and now - event.last < _STARTING))
 
 
 def _port(failure: _Failure) -> Finding | None:
-    target, served = failure.probe.target, served_by(failure.trouble.pod)
-    if target is None or not served or (failure.said and not _NO_CONNECTION.search(failure.said)):
+    target = failure.probe.target
+    served = served_by(failure.failing.pod)
+    if target is None or not served or (failure.message and not _NO_CONNECTION.search(failure.message)):
         return None
-    if number_of(target.port, failure.trouble.pod) in served:
+    if number_of(target.port, failure.failing.pod) in served:
         return None
-    own = [each.container_port for each in failure.container.ports] or sorted(served)
-    how = f"checks port {target.port}, but its container serves port {listed([str(each) for each in own])}"
-    fix = f"Point the {failure.name} probe of {failure.trouble.app.name} at port {own[0]}."
-    return failure.finding(how, fix, {failure.handler: {"port": own[0]}})
+    ports = [each.container_port for each in failure.container.ports] or sorted(served)
+    how = f"checks port {target.port}, but its container serves port {listed([str(each) for each in ports])}"
+    fix = f"Point the {failure.name} probe of {failure.failing.app.name} at port {ports[0]}."
+    return failure.defect(how, fix, {failure.handler: {"port": ports[0]}})
 
 
 def _protocol(failure: _Failure) -> Finding | None:
-    probe, said, target = failure.probe, failure.said, failure.probe.target
+    target = failure.probe.target
     if target is None:
         return None
-    fix = f"Make the {failure.name} probe of {failure.trouble.app.name} use the protocol that the port speaks."
-    others = [each for each in failure.container.probes.values() if each.target and each.target.port == target.port]
-    as_tcp: dict[str, object] = {failure.handler: None, "tcpSocket": {"port": target.port}}
-    if "HTTP response to HTTPS client" in said:
+    fix = f"Make the {failure.name} probe of {failure.failing.app.name} use the protocol that the port speaks."
+    if "HTTP response to HTTPS client" in failure.message:
         how = f"uses the protocol HTTPS, but port {target.port} speaks plain HTTP"
-        return failure.finding(how, fix, {"httpGet": {"scheme": "HTTP"}})
-    is_grpc = any(each.grpc for each in others)
-    if probe.http_get and ("malformed HTTP" in said or (is_grpc and _OTHER_PROTOCOL.search(said))):
-        speaks = "gRPC" if is_grpc else "another protocol"
-        fields = {"httpGet": None, "grpc": {"port": target.port}} if is_grpc else as_tcp
-        return failure.finding(f"sends an HTTP request, but port {target.port} speaks {speaks}", fix, {**fields})
-    if probe.grpc and ("not implement" in said or (said and any(each.http_get for each in others))):
+        return failure.defect(how, fix, {"httpGet": {"scheme": "HTTP"}})
+    if failure.probe.http_get:
+        return _http_on_other_protocol(failure, port=target.port, scheme=target.scheme, fix=fix)
+    is_http_port = any(probe.http_get for probe in _probes_on(target.port, failure.container))
+    if failure.probe.grpc and ("not implement" in failure.message or (failure.message and is_http_port)):
         how = f"uses the gRPC health protocol, which the server on port {target.port} does not speak"
-        return failure.finding(how, fix, as_tcp)
-    names = {port.name for port in failure.container.ports if target.port in (port.name, port.container_port)}
-    if probe.http_get and target.scheme == "HTTP" and "https" in names and "statuscode: 400" in said:
-        how = f"uses the protocol HTTP, but port {target.port} speaks HTTPS"
-        return failure.finding(how, fix, {"httpGet": {"scheme": "HTTPS"}})
-    if probe.http_get and _OTHER_PROTOCOL.search(said) and any(each.tcp_socket for each in others):
-        how = f"sends an HTTP request, but port {target.port} closes the connection without an HTTP response"
-        return replace(failure.finding(how, fix, as_tcp), certainty=CERTAIN)
+        return failure.defect(how, fix, _as_tcp(failure, target.port))
     return None
 
 
+def _http_on_other_protocol(failure: _Failure, *, port: int | str, scheme: str, fix: str) -> Finding | None:
+    """Check an HTTP probe against what the container's other probes and its port's name say about the port."""
+    message = failure.message
+    probes = _probes_on(port, failure.container)
+    is_other_protocol = _OTHER_PROTOCOL.search(message)
+    if is_other_protocol and any(probe.grpc for probe in probes):
+        how = f"sends an HTTP request, but port {port} speaks gRPC"
+        return failure.defect(how, fix, {"httpGet": None, "grpc": {"port": port}})
+    if "malformed HTTP" in message:
+        how = f"sends an HTTP request, but port {port} speaks another protocol"
+        return failure.defect(how, fix, _as_tcp(failure, port))
+    port_names = {each.name for each in failure.container.ports if port in (each.name, each.container_port)}
+    if scheme == "HTTP" and "https" in port_names and "statuscode: 400" in message:
+        how = f"uses the protocol HTTP, but port {port} speaks HTTPS"
+        return failure.defect(how, fix, {"httpGet": {"scheme": "HTTPS"}})
+    if is_other_protocol and any(probe.tcp_socket for probe in probes):
+        how = f"sends an HTTP request, but port {port} closes the connection without an HTTP response"
+        return failure.defect(how, fix, _as_tcp(failure, port), certainty=CERTAIN)
+    return None
+
+
+def _probes_on(port: int | str, container: Container) -> list[Probe]:
+    return [probe for probe in container.probes.values() if probe.target and probe.target.port == port]
+
+
+def _as_tcp(failure: _Failure, port: int | str) -> dict[str, object]:
+    """Return the fields that turn a probe into a TCP probe."""
+    return {failure.handler: None, "tcpSocket": {"port": port}}
+
+
 def _path(failure: _Failure) -> Finding | None:
-    request, answered = failure.probe.http_get, _STATUS.search(failure.said)
-    name = failure.trouble.app.name
-    if request is None and failure.probe.target is None and re.search(r"not found|no such file", failure.said):
+    request = failure.probe.http_get
+    status = _STATUS.search(failure.message)
+    name = failure.failing.app.name
+    if request is None and failure.probe.target is None and re.search(r"not found|no such file", failure.message):
         fix = f"Correct the command of the {failure.name} probe of {name}."
-        return failure.finding(f"runs a command that fails ({quote(failure.said)})", fix)
-    if request is None or answered is None or not answered[1].startswith("4") or answered[1] == "429":
+        return failure.defect(f"runs a command that fails ({quote(failure.message)})", fix)
+    if request is None or status is None or not status[1].startswith("4") or status[1] == "429":
         return None
     paths = [each.http_get.path for each in failure.container.probes.values() if each.http_get]
     other = next((each for each in paths if each != request.path), None)
-    how = f"requests the path {request.path or '/'}, which returns HTTP status {answered[1]}"
+    how = f"requests the path {request.path or '/'}, which returns HTTP status {status[1]}"
     fix = f"Point the {failure.name} probe of {name} at a path that exists and needs no authentication."
-    return failure.finding(how, fix, {"httpGet": {"path": other}} if other else None)
+    return failure.defect(how, fix, {"httpGet": {"path": other}} if other else None)
 
 
-def _timing(failure: _Failure, cluster: Cluster) -> Finding | None:
-    probe, said, status, name = failure.probe, failure.said, failure.status, failure.trouble.app.name
-    delay = timedelta(seconds=probe.initial_delay_seconds)
-    allowed = probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold
-    running = cluster.now - ((status.state.running and status.state.running.started_at) or failure.trouble.since)
-    if failure.name == "readiness" and running < delay + _STARTING:
-        if delay <= _SLOW_START or running < _STARTING:
-            return None
-        how = f"has an initial delay of {probe.initial_delay_seconds} seconds, which has not passed yet"
-        fix = f"Shorten initialDelaySeconds in the readiness probe of {name}."
-        return replace(failure.finding(how, fix, {"initialDelaySeconds": 10}), certainty=CERTAIN)
-    if not said:
+def _by_symptom(failure: _Failure, cluster: Cluster) -> Finding | None:
+    """Explain a probe whose target looks right, from its timing, the kubelet's message and the container's errors."""
+    running = failure.status.state.running
+    uptime = cluster.now - ((running and running.started_at) or failure.failing.since)
+    delay = timedelta(seconds=failure.probe.initial_delay_seconds)
+    if failure.name == "readiness" and uptime < delay + _STARTING:
+        return _excessive_delay(failure) if delay > _SLOW_START and uptime >= _STARTING else None
+    if not failure.message:
         return None
-    errors = [record for record in recent_output(failure.trouble, cluster, failure.container.name) if is_error(record)]
-    if failure.name != "readiness" and _NO_CONNECTION.search(said) and not failure.works_in_image:
-        how = (
-            f"gives up {allowed} seconds after startup (initial delay {probe.initial_delay_seconds} s, period "
-            f"{probe.period_seconds} s, failure threshold {probe.failure_threshold}), which is too early for the "
-            f"server to open its port"
-        )
-        fix = f"Give {name} more time to start, with a startup probe or a longer initial delay."
-        found = failure.finding(how, fix, {"initialDelaySeconds": max(60, 4 * allowed)})
-        certainty = CERTAIN
-    elif _TIMED_OUT.search(said) and not _NO_CONNECTION.search(said):
-        how = f"gets no response within its timeout of {probe.timeout_seconds} s"
-        fix = f"Find out why {name} is slow, or raise timeoutSeconds in its {failure.name} probe."
-        found, certainty = failure.finding(how, fix, {"timeoutSeconds": 5 * probe.timeout_seconds}), PROBABLE
-    else:
-        found = failure.finding(
-            f"fails with {quote(said)}", f"Read the logs of {name} to find out why it is unhealthy."
-        )
-        found = replace(found, command=on(failure.trouble.pod, "logs", "-c", failure.container.name))
-        may_be_starting = _NO_CONNECTION.search(said) and running < _SLOW_START and not errors
-        certainty = POSSIBLE if may_be_starting else PROBABLE
-        certainty = LATENT if may_be_starting and failure.trouble.app.counts[1] else certainty
+    errors = [record for record in recent_output(failure.failing, cluster, failure.container.name) if is_error(record)]
+    defect = _too_early(failure) or _too_slow(failure) or _unhealthy(failure, uptime, has_errors=bool(errors))
     if errors:
-        line = last_words(errors)
-        found = replace(found, what=f"{found.what.removesuffix('.')}; its last error was {quote_fully(line)}.")
-        found = with_cause(found, failure.trouble, failure.container, line, cluster)
-        if fault := fault_of(line) or ("dependency_failure" if found.unreachable else None):
-            logs = on(failure.trouble.pod, "logs", "-c", failure.container.name)
-            found = replace(found, fault=fault, command=found.command if found.shared else logs)
-    aspect = anything if found.app is failure.trouble.app else None
-    return replace(found, certainty=certainty, is_symptom=bool(errors) or certainty < CERTAIN, aspect=aspect)
+        defect = _with_last_error(defect, failure, last_words(errors), cluster)
+    aspect = anything if defect.app is failure.failing.app else None
+    return replace(defect, is_symptom=bool(errors) or defect.certainty < CERTAIN, aspect=aspect)
+
+
+def _excessive_delay(failure: _Failure) -> Finding:
+    how = f"has an initial delay of {failure.probe.initial_delay_seconds} seconds, which has not passed yet"
+    fix = f"Shorten initialDelaySeconds in the readiness probe of {failure.failing.app.name}."
+    return failure.defect(how, fix, {"initialDelaySeconds": _SUGGESTED_READINESS_DELAY_SECONDS}, certainty=CERTAIN)
+
+
+def _too_early(failure: _Failure) -> Finding | None:
+    """Report a probe that restarts the container before its server has opened its port."""
+    if failure.name == "readiness" or failure.works_in_image or not _NO_CONNECTION.search(failure.message):
+        return None
+    probe = failure.probe
+    allowed_seconds = probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold
+    how = (
+        f"gives up {allowed_seconds} seconds after startup (initial delay {probe.initial_delay_seconds} s, period "
+        f"{probe.period_seconds} s, failure threshold {probe.failure_threshold}), which is too early for the "
+        f"server to open its port"
+    )
+    fix = f"Give {failure.failing.app.name} more time to start, with a startup probe or a longer initial delay."
+    delay_seconds = max(_MIN_SUGGESTED_STARTUP_SECONDS, _SUGGESTED_STARTUP_FACTOR * allowed_seconds)
+    return failure.defect(how, fix, {"initialDelaySeconds": delay_seconds}, certainty=CERTAIN)
+
+
+def _too_slow(failure: _Failure) -> Finding | None:
+    if not _TIMED_OUT.search(failure.message) or _NO_CONNECTION.search(failure.message):
+        return None
+    timeout_seconds = failure.probe.timeout_seconds
+    how = f"gets no response within its timeout of {timeout_seconds} s"
+    fix = f"Find out why {failure.failing.app.name} is slow, or raise timeoutSeconds in its {failure.name} probe."
+    return failure.defect(how, fix, {"timeoutSeconds": _SUGGESTED_TIMEOUT_FACTOR * timeout_seconds}, certainty=PROBABLE)
+
+
+def _unhealthy(failure: _Failure, uptime: timedelta, *, has_errors: bool) -> Finding:
+    app = failure.failing.app
+    may_be_starting = _NO_CONNECTION.search(failure.message) and uptime < _SLOW_START and not has_errors
+    certainty = PROBABLE
+    if may_be_starting:
+        certainty = LATENT if app.ready_pods else POSSIBLE
+    fix = f"Read the logs of {app.name} to find out why it is unhealthy."
+    defect = failure.defect(f"fails with {quote(failure.message)}", fix, certainty=certainty)
+    return replace(defect, command=failure.logs_command)
+
+
+def _with_last_error(defect: Finding, failure: _Failure, line: str, cluster: Cluster) -> Finding:
+    defect = replace(defect, what=f"{defect.what.removesuffix('.')}; its last error was {quote_fully(line)}.")
+    defect = with_cause(defect, failure.failing, failure.container, line, cluster)
+    fault = fault_of(line) or ("dependency_failure" if defect.unreachable else None)
+    if not fault:
+        return defect
+    return replace(defect, fault=fault, command=defect.command if defect.shared else failure.logs_command)
 
 
 def _probes(pods: Template) -> object:

@@ -9,142 +9,181 @@ from datetime import datetime, timedelta
 from ....domain.cluster import DaemonSet, Node, Template, quantity, quantity_text
 from ....domain.texts.wording import counted, listed
 from ...defects.finding import LATENT, Aspect, Finding, of_pods
+from ..apps import App
+from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_pods
 from ..output import quote_line
 from ..placement import Obstacle, Placement, untolerated
 from ..provisioning import FARGATE_TAINT, is_leaving, is_of_platform, is_on_fargate, pool_of
 from ..quotas import amount, requested
-from ..troubles import Trouble
 from ..view import Cluster
-from .new_nodes import NEW_NODE, SCALING_UP, on_fargate, overdue, with_refusal
+from .new_nodes import MAX_NEW_NODE_TIME, SCALING_UP, on_fargate, overdue, with_refusal
 
 _INSUFFICIENT = re.compile(r"Insufficient ([\w./-]*\w)")
-_NAMED_NODES = 3
+_MAX_NAMED_NODES = 3
+"""The maximum number of nodes in a description or a command, which keeps both short."""
+_MAX_NAMED_LABELS = 3
+"""The maximum number of values of a node label that a description lists."""
+_SCHEDULING_GRACE_PERIOD = timedelta(seconds=30)
+"""How long a pod may wait for a volume, a scheduling gate or the first reaction of a node autoscaler."""
 
 
 def unschedulable_pods(cluster: Cluster) -> Iterator[Finding]:
-    """Find pods that the scheduler has rejected, and the scheduling constraint that excluded the last
-    remaining nodes.
-    """
-    placement, is_pooled = Placement(cluster), any(map(pool_of, cluster.nodes))
-    for trouble in cluster.troubles:
-        pod = trouble.pod
-        if not pod.spec.node_name and is_on_fargate(pod):
-            yield on_fargate(trouble, cluster)
+    """Find pods that the scheduler has rejected, and the constraint that excluded the last remaining nodes."""
+    placement = Placement(cluster)
+    for failing in cluster.failing_pods:
+        pod = failing.pod
+        if pod.spec.node_name:
             continue
-        if pod.spec.node_name or not (rejected := pod.status.condition("PodScheduled", "False")):
-            continue
-        said = rejected.message.partition(" preemption:")[0]
-        obstacle = None if pod.spec.scheduling_gates else placement.obstacle(pod)
-        found = _explained(trouble, obstacle, placement) if obstacle else _as_reported(trouble, said)
-        if obstacle and obstacle.failed:
-            found = replace(found, shared=f"Node {obstacle.failed[0].name}")
-        if obstacle and obstacle.volume:
-            what = f"{found.what} Only the nodes that can attach their volume {obstacle.volume} are available to them."
-            found = replace(
-                found, what=what, fix=f"Add a node that can attach the volume {obstacle.volume}, or make room on one."
-            )
-        refused = with_refusal(found, trouble, cluster)
-        is_expected = not refused and any(each.reason in SCALING_UP for each in cluster.events(pod))
-        is_early = cluster.now - trouble.since < (NEW_NODE if is_expected else timedelta(seconds=30))
-        is_waiting = is_expected or pod.spec.scheduling_gates or "unbound immediate" in said or is_pooled
-        if is_expected and not is_early:
-            found = overdue(found, trouble, cluster)
-        # Placeholder pods reserve spare capacity, and are meant to be displaced by all other pods.
-        is_placeholder = pod.spec.priority < 0 and (
-            "pause" in pod.main.image or trouble.app.service not in cluster.needed
-        )
-        found = refused or found
-        yield (
-            replace(found, certainty=LATENT, needs_node=False) if is_placeholder or (is_waiting and is_early) else found
-        )
+        if is_on_fargate(pod):
+            yield on_fargate(failing, cluster)
+        elif rejection := pod.status.condition("PodScheduled", "False"):
+            yield _rejected(failing, rejection.message.partition(" preemption:")[0], placement)
 
 
-def _explained(trouble: Trouble, obstacle: Obstacle, placement: Placement) -> Finding:
-    app, subject, nodes = trouble.app, obstacle.subject, obstacle.nodes
+def _rejected(failing: FailingPods, message: str, placement: Placement) -> Finding:
+    """Explain a rejection, and add what the node autoscaler does about it."""
+    cluster, pod = placement.cluster, failing.pod
+    obstacle = None if pod.spec.scheduling_gates else placement.obstacle(pod)
+    defect = _by_obstacle(failing, obstacle, placement) if obstacle else _as_reported(failing, message)
+    refusal = with_refusal(defect, failing, cluster)
+    waited = cluster.now - failing.since
+    if not refusal and any(event.reason in SCALING_UP for event in cluster.events(pod)):
+        may_resolve = waited < MAX_NEW_NODE_TIME
+        if not may_resolve:
+            defect = overdue(defect, failing, cluster)
+    else:
+        is_waiting = bool(pod.spec.scheduling_gates) or "unbound immediate" in message
+        may_resolve = waited < _SCHEDULING_GRACE_PERIOD and (is_waiting or cluster.index(_has_node_pools))
+    defect = refusal or defect
+    if may_resolve or _is_placeholder(failing, cluster):
+        return replace(defect, certainty=LATENT, needs_node=False)
+    return defect
+
+
+def _has_node_pools(cluster: Cluster) -> bool:
+    return any(pool_of(node) for node in cluster.nodes)
+
+
+def _is_placeholder(failing: FailingPods, cluster: Cluster) -> bool:
+    """Return whether pods only reserve spare capacity, and are meant to be displaced by all other pods."""
+    pod = failing.pod
+    return pod.spec.priority < 0 and ("pause" in pod.main.image or failing.app.service not in cluster.needed)
+
+
+def _by_obstacle(failing: FailingPods, obstacle: Obstacle, placement: Placement) -> Finding:
+    """Explain an obstacle, together with the failed nodes or the volume that narrowed the choice before it."""
+    defect = _explained(failing, obstacle, placement)
+    if obstacle.failed:
+        defect = replace(defect, shared=f"Node {obstacle.failed[0].name}")
+    if obstacle.volume:
+        what = f"{defect.what} Only the nodes that can attach their volume {obstacle.volume} are available to them."
+        fix = f"Add a node that can attach the volume {obstacle.volume}, or make room on one."
+        defect = replace(defect, what=what, fix=fix)
+    return defect
+
+
+def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -> Finding:
+    app = failing.app
+    subject, nodes = obstacle.subject, obstacle.nodes
     edit = change(app, "edit")
     match obstacle.rule:
         case "selector":
-            key = subject.partition("=")[0]
-            values = sorted({node.metadata.labels[key] for node in nodes if key in node.metadata.labels})
-            reason = f"no available node matches their node selector {subject}"
-            reason += f" (the nodes have {listed([f'{key}={each}' for each in values[:3]])})" if values else ""
-            if (is_of_platform(key) and not values) or _is_intended(trouble, placement.cluster):
-                fix = f"Add a node with the label {subject}, or correct the node selector of {app.name} if it is wrong."
-                return replace(_finding(trouble, reason, fix, kubectl("", "get", "nodes", "-L", key)), needs_node=True)
-            fix = f"Correct or remove the node selector of {app.name}, or give a node the label {subject}."
-            return _finding(trouble, reason, fix, patch_pods(app, {"nodeSelector": {key: None}}))
+            return _unmatched_selector(failing, subject, nodes, placement.cluster)
         case "affinity":
-            fix = f"Correct or remove the node affinity of {app.name}, or give a node the labels that it requires."
-            command = patch_pods(app, {"affinity": {"nodeAffinity": None}})
-            if _is_intended(trouble, placement.cluster):
-                fix = (
-                    f"Add a node with the labels that {app.name} requires, or correct its node affinity if it is wrong."
-                )
-                command = kubectl("", "get", "nodes", "--show-labels")
-            return _finding(trouble, f"no available node matches their required node affinity {subject}", fix, command)
+            return _unmatched_affinity(failing, subject, placement.cluster)
         case "volume":
             reason = f"no available node matches the node affinity of their volume {subject}"
             fix = f"Add a node where the volume of {app.name} can be attached."
-            found = _finding(trouble, reason, fix, kubectl("", "get", "nodes", "--show-labels"))
-            return replace(found, fault="volume_failure")
+            defect = _defect(failing, reason, fix, kubectl("", "get", "nodes", "--show-labels"))
+            return replace(defect, fault="volume_failure")
         case "taint":
-            return _tainted(trouble, nodes, placement.cluster)
+            return _tainted(failing, nodes, placement.cluster)
         case "failed":
             reason = f"every node that could run them has failed: {_named(nodes)}"
-            return _finding(trouble, reason, f"Repair or replace {_named(nodes)}.", on(nodes[0], "describe"), None)
+            return _defect(
+                failing, reason, f"Repair or replace {_named(nodes)}.", on(nodes[0], "describe"), aspect=None
+            )
         case "cordon":
             reason = f"every node that could run them is cordoned: {_named(nodes)}"
             fix = "Uncordon each node once its maintenance is finished, or add a node."
-            command = kubectl("", "uncordon", *(node.name for node in nodes[:_NAMED_NODES]))
-            found = _finding(trouble, reason, fix, command, None)
-            return replace(found, shared="cordon", about=nodes[0], made_at=_last_cordoned(nodes, placement.cluster))
+            command = kubectl("", "uncordon", *(node.name for node in nodes[:_MAX_NAMED_NODES]))
+            defect = _defect(failing, reason, fix, command, aspect=None)
+            return replace(defect, shared="cordon", about=nodes[0], made_at=_last_cordoned(nodes, placement.cluster))
         case "port":
             fix = f"Remove the hostPort from {app.name}, choose another port, or add a node."
-            return _finding(trouble, f"their host port {subject} is in use on every available node", fix, edit)
+            return _defect(failing, f"their host port {subject} is in use on every available node", fix, edit)
         case "resource":
-            return _too_large(trouble, subject, nodes, placement)
+            return _too_large(failing, subject, nodes, placement)
         case "anti-affinity":
             reason = f"their pod anti-affinity rules out every available node: they must not have the same {subject}"
             fix = f"Make the anti-affinity of {app.name} preferred instead of required, or add a node."
-            return _finding(trouble, reason, fix, patch_pods(app, {"affinity": {"podAntiAffinity": None}}))
+            return _defect(failing, reason, fix, patch_pods(app, {"affinity": {"podAntiAffinity": None}}))
         case "pod affinity":
             reason = f"no available node satisfies their pod affinity: they must have the same {subject}"
             fix = f"Start the pods that {app.name} must run next to, or correct its pod affinity."
-            return _finding(trouble, reason, fix, patch_pods(app, {"affinity": {"podAffinity": None}}))
+            return _defect(failing, reason, fix, patch_pods(app, {"affinity": {"podAffinity": None}}))
         case _:
             reason = f"every available node would violate their topology spread constraint on {subject}"
             fix = f"Set whenUnsatisfiable to ScheduleAnyway in {app.name}, or add a node where the spread needs one."
-            return _finding(trouble, reason, fix, edit)
+            return _defect(failing, reason, fix, edit)
+
+
+def _unmatched_selector(failing: FailingPods, label: str, nodes: Sequence[Node], cluster: Cluster) -> Finding:
+    app = failing.app
+    key = label.partition("=")[0]
+    values = sorted({node.metadata.labels[key] for node in nodes if key in node.metadata.labels})
+    reason = f"no available node matches their node selector {label}"
+    if values:
+        labels = [f"{key}={value}" for value in values[:_MAX_NAMED_LABELS]]
+        reason += f" (the nodes have {listed(labels)})"
+    if (is_of_platform(key) and not values) or _is_intended(failing, cluster):
+        fix = f"Add a node with the label {label}, or correct the node selector of {app.name} if it is wrong."
+        return replace(_defect(failing, reason, fix, kubectl("", "get", "nodes", "-L", key)), needs_node=True)
+    fix = f"Correct or remove the node selector of {app.name}, or give a node the label {label}."
+    return _defect(failing, reason, fix, patch_pods(app, {"nodeSelector": {key: None}}))
+
+
+def _unmatched_affinity(failing: FailingPods, affinity: str, cluster: Cluster) -> Finding:
+    app = failing.app
+    if _is_intended(failing, cluster):
+        fix = f"Add a node with the labels that {app.name} requires, or correct its node affinity if it is wrong."
+        command = kubectl("", "get", "nodes", "--show-labels")
+    else:
+        fix = f"Correct or remove the node affinity of {app.name}, or give a node the labels that it requires."
+        command = patch_pods(app, {"affinity": {"nodeAffinity": None}})
+    return _defect(failing, f"no available node matches their required node affinity {affinity}", fix, command)
 
 
 def _last_cordoned(nodes: Sequence[Node], cluster: Cluster) -> datetime | None:
     """Return when the last of some nodes was cordoned, or None if no event or taint says so."""
     events = (each.last for node in nodes for each in cluster.events(node) if each.reason == "NodeNotSchedulable")
     taints = (each.time_added for node in nodes for each in node.spec.taints if each.key.endswith("/unschedulable"))
-    return max((*events, *filter(None, taints)), default=None)
+    return max((time for time in (*events, *taints) if time), default=None)
 
 
-def _is_intended(trouble: Trouble, cluster: Cluster) -> bool:
+def _is_intended(failing: FailingPods, cluster: Cluster) -> bool:
     """Return whether the pods may be right to ask for nodes that do not exist.
 
     This is so if node pools create nodes on demand, or if the previous revision had the same requirements.
     """
-    spec = trouble.pod.spec
-    earlier = sorted(trouble.app.stored, key=lambda each: each.created)[-2:-1]
-    same = any(
-        (e.spec.pod.spec.node_selector, e.spec.pod.spec.affinity) == (spec.node_selector, spec.affinity)
-        for e in earlier
-    )
-    return same or any(map(pool_of, cluster.nodes))
+    if cluster.index(_has_node_pools):
+        return True
+    revisions = sorted(failing.app.stored, key=lambda revision: revision.created)
+    if len(revisions) < 2:
+        return False
+    previous, current = revisions[-2].spec.pod.spec, failing.pod.spec
+    return previous.node_selector == current.node_selector and previous.affinity == current.affinity
 
 
-def _tainted(trouble: Trouble, nodes: Sequence[Node], cluster: Cluster) -> Finding:
-    app = trouble.app
-    taints = {str(each): each for node in nodes for each in untolerated(node, trouble.pod)}
-    name = Counter(str(each) for node in nodes for each in untolerated(node, trouble.pod)).most_common(1)[0][0]
-    taint, tainted = taints[name], [node for node in nodes if name in map(str, node.spec.taints)]
-    reason, command = f"they do not tolerate the taint {name} of {_named(tainted)}", on(tainted[0], "describe")
+def _tainted(failing: FailingPods, nodes: Sequence[Node], cluster: Cluster) -> Finding:
+    app = failing.app
+    taints = {str(each): each for node in nodes for each in untolerated(node, failing.pod)}
+    name = Counter(str(each) for node in nodes for each in untolerated(node, failing.pod)).most_common(1)[0][0]
+    taint = taints[name]
+    tainted = [node for node in nodes if name in map(str, node.spec.taints)]
+    reason = f"they do not tolerate the taint {name} of {_named(tainted)}"
+    command = on(tainted[0], "describe")
     running = (pod for node in tainted for _, pod in cluster.placed.get(node.name, ()))
     is_used = any(each.key == taint.key for pod in running for each in pod.spec.tolerations)
     if taint.key == FARGATE_TAINT:
@@ -161,55 +200,63 @@ def _tainted(trouble: Trouble, nodes: Sequence[Node], cluster: Cluster) -> Findi
         )
     else:
         fix = f"Remove the taint {name} if it is not intended, or add a toleration for it to {app.name}."
-        command = kubectl("", "taint", "nodes", *(node.name for node in tainted[:_NAMED_NODES]), f"{name}-")
-    return replace(
-        _finding(trouble, reason, fix, command), shared=f"taint {name}", needs_node=is_of_platform(taint.key)
-    )
+        command = kubectl("", "taint", "nodes", *(node.name for node in tainted[:_MAX_NAMED_NODES]), f"{name}-")
+    return replace(_defect(failing, reason, fix, command), shared=f"taint {name}", needs_node=is_of_platform(taint.key))
 
 
-def _too_large(trouble: Trouble, resource: str, nodes: Sequence[Node], placement: Placement) -> Finding:
-    app = trouble.app
+def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], placement: Placement) -> Finding:
+    app = failing.app
     if resource == "pods":
         reason = "every available node already runs its maximum number of pods"
-        found = _finding(trouble, reason, "Add a node, or use larger ones.", on(nodes[0], "describe"), None)
-        return replace(found, shared="pods per node")
-    wanted, free = requested(trouble.pod.spec)[resource], max(0.0, *(placement.free(n, resource) for n in nodes))
+        defect = _defect(failing, reason, "Add a node, or use larger ones.", on(nodes[0], "describe"), aspect=None)
+        return replace(defect, shared="pods per node")
+    request = requested(failing.pod.spec)[resource]
+    free = max(0.0, *(placement.free(node, resource) for node in nodes))
     largest = max(quantity(node.status.allocatable.get(resource, "0")) for node in nodes)
-    asked = f"they request {amount(resource, quantity_text(resource, wanted))}"
+    request_text = f"they request {amount(resource, quantity_text(resource, request))}"
     if not largest and "/" in resource:
-        names = {node.name for node in nodes}
-        agents = (each for each in placement.cluster.troubles if isinstance(each.app.owner, DaemonSet))
-        plugin = next(
-            (e.app for e in agents if e.pod.spec.node_name in names and "device-plugin" in e.pod.main.image), None
-        )
         fix = f"Add a node with such a device, or repair the device plugin that registers {resource}."
-        found = _finding(trouble, f"{asked}, but no available node offers any", fix, on(nodes[0], "describe"), None)
-        return replace(found, needs_node=True, waits_for=plugin)
-    if wanted > largest:
-        reason = f"{asked}, but the largest available node has only {quantity_text(resource, largest)} allocatable"
+        defect = _defect(
+            failing, f"{request_text}, but no available node offers any", fix, on(nodes[0], "describe"), aspect=None
+        )
+        return replace(defect, needs_node=True, waits_for=_failing_device_plugin(nodes, placement.cluster))
+    if request > largest:
+        reason = (
+            f"{request_text}, but the largest available node has only {quantity_text(resource, largest)} allocatable"
+        )
         fix = f"Lower the {resource} request of {app.name}, or add a larger node."
-        return _finding(trouble, reason, fix, change(app, "edit"))
-    reason = f"{asked}, but no available node has more than {quantity_text(resource, free)} left"
+        return _defect(failing, reason, fix, change(app, "edit"))
+    reason = f"{request_text}, but no available node has more than {quantity_text(resource, free)} left"
     fix = f"Add a node, or lower the {resource} requests of {app.name} or of other workloads."
     return replace(
-        _finding(trouble, reason, fix, on(nodes[0], "describe")), shared=f"room for {resource}", needs_node=True
+        _defect(failing, reason, fix, on(nodes[0], "describe")), shared=f"room for {resource}", needs_node=True
     )
 
 
-def _as_reported(trouble: Trouble, said: str) -> Finding:
+def _failing_device_plugin(nodes: Sequence[Node], cluster: Cluster) -> App | None:
+    names = {node.name for node in nodes}
+    for failing in cluster.failing_pods:
+        is_agent = isinstance(failing.app.owner, DaemonSet) and failing.pod.spec.node_name in names
+        if is_agent and "device-plugin" in failing.pod.main.image:
+            return failing.app
+    return None
+
+
+def _as_reported(failing: FailingPods, message: str) -> Finding:
     """Report the scheduler's own reason when the collected cluster objects do not explain the rejection."""
-    app, describe = trouble.app, on(trouble.pod, "describe")
-    if gates := trouble.pod.spec.scheduling_gates:
+    app = failing.app
+    describe = on(failing.pod, "describe")
+    if gates := failing.pod.spec.scheduling_gates:
         fix = "Find out why the controller that owns the scheduling gate has not removed it."
-        return _finding(trouble, f"they are blocked by the scheduling gate {gates[0].name}", fix, describe)
-    if (short := _INSUFFICIENT.search(said)) and (wanted := requested(trouble.pod.spec).get(short[1])):
-        asked = amount(short[1], quantity_text(short[1], wanted))
-        reason = f"they request {asked}, but no available node has that much left"
-        fix = f"Add a node, or lower the {short[1]} requests of {app.name} or of other workloads."
-        return replace(_finding(trouble, reason, fix, describe), shared=f"room for {short[1]}", needs_node=True)
+        return _defect(failing, f"they are blocked by the scheduling gate {gates[0].name}", fix, describe)
+    if (shortage := _INSUFFICIENT.search(message)) and (request := requested(failing.pod.spec).get(shortage[1])):
+        request_text = amount(shortage[1], quantity_text(shortage[1], request))
+        reason = f"they request {request_text}, but no available node has that much left"
+        fix = f"Add a node, or lower the {shortage[1]} requests of {app.name} or of other workloads."
+        return replace(_defect(failing, reason, fix, describe), shared=f"room for {shortage[1]}", needs_node=True)
     fix = f"Change the scheduling requirements of {app.name}, or add a node that meets them."
-    found = _finding(trouble, f"the scheduler rejects them: {quote_line(said)}", fix, describe)
-    return replace(found, fault="volume_failure") if "volume" in said.lower() else found
+    defect = _defect(failing, f"the scheduler rejects them: {quote_line(message)}", fix, describe)
+    return replace(defect, fault="volume_failure") if "volume" in message.lower() else defect
 
 
 def _requirements(pods: Template) -> object:
@@ -219,12 +266,14 @@ def _requirements(pods: Template) -> object:
     return rules, ports, spec.claims, requested(spec)
 
 
-def _finding(trouble: Trouble, reason: str, fix: str, command: str, aspect: Aspect | None = _requirements) -> Finding:
-    what = f"The pods of {trouble.app.name} cannot be scheduled, because {reason}."
-    return of_pods(trouble, "unschedulable", what, fix, command, aspect)
+def _defect(
+    failing: FailingPods, reason: str, fix: str, command: str, *, aspect: Aspect | None = _requirements
+) -> Finding:
+    what = f"The pods of {failing.app.name} cannot be scheduled, because {reason}."
+    return of_pods(failing, fault="unschedulable", what=what, fix=fix, command=command, aspect=aspect)
 
 
 def _named(nodes: Sequence[Node]) -> str:
-    if len(nodes) > _NAMED_NODES:
+    if len(nodes) > _MAX_NAMED_NODES:
         return f"{nodes[0].name} and {counted(len(nodes) - 1, 'other node')}"
     return listed([node.name for node in nodes])

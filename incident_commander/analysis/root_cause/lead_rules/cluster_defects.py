@@ -72,7 +72,7 @@ def _strength(cause: Cause, reading: IncidentReading) -> float:
     finding, app = cause.finding, cause.finding.app
     age = reading.telemetry.onset_hint - finding.since
     has_alert = not cause.affected.isdisjoint(reading.alerted) or finding.service in reading.alerted
-    is_down = app is not None and not app.counts[1]
+    is_down = app is not None and not app.ready_pods
     # An alert about the pods themselves is explained by their defect, however old it is.
     is_subject = has_alert and (is_down or any(_ABOUT_PODS.search(each.name) for each in reading.telemetry.alerts))
     if finding.is_dated and finding.since > reading.telemetry.window.end + _READ_WITHIN:
@@ -96,7 +96,7 @@ def _effects(cause: Cause, reading: IncidentReading) -> Iterator[Clue]:
     service, app = cause.defect.service, cause.finding.app
     signal: Signal = "account" if cause.defect.account else "cluster"
     yield from cause.finding.signs[:_NAMED]
-    if app is not None and app.counts[1] < app.counts[0]:
+    if app is not None and app.ready_pods < app.desired_pods:
         wanted, ready = app.counts
         yield Clue("cluster", f"{app.name} has {ready} of {counted(wanted, 'replica')} ready.", _DETAIL)
     for pod in [each.pod for each in cause.finding.explains if each.app is app][:1]:

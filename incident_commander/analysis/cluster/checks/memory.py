@@ -1,0 +1,108 @@
+"""Checks whether a container is killed because it needs more memory than it may use."""
+
+import re
+from collections.abc import Iterator
+
+from ....domain.cluster import Container, ContainerStatus, Template, quantity, quantity_text
+from ....domain.texts.wording import counted
+from ...defects.explanation import Explanation
+from ...defects.finding import PROBABLE, PROVEN, Finding, of_pods
+from ..failing_pods import FailingPods, has_just_ended, keeps_ending
+from ..kubectl import change, on, patch_pods
+from ..output import quote
+from ..view import Cluster
+
+_KILLED_AT_START = re.compile(r"OOM-killed|memory limit too low|cannot allocate memory|Minimum memory limit", re.I)
+_MIN_SANDBOX_BYTES = 4 * 2**20
+"""A memory limit below this is too small for the container runtime to start a pod at all."""
+_MIN_SUGGESTED_LIMIT_BYTES = 128 * 2**20
+"""The smallest memory limit that a fix suggests. Doubling a limit with a mistyped unit would not help."""
+_SUGGESTED_LIMIT_FACTOR = 2
+"""By how much a fix multiplies a memory limit. A killed container does not show how much it would need."""
+
+
+def out_of_memory(failing: FailingPods, cluster: Cluster) -> Iterator[Finding]:
+    """Find the containers of a failing pod that are OOM-killed, while they run or before they can start."""
+    if failing.is_creating and _is_sandbox_killed(failing):
+        yield _defect(failing, failing.pod.main, "is OOM-killed before it can start", PROVEN)
+    for container, status in failing.containers:
+        if status.ended and status.ended.reason == "OOMKilled" and has_just_ended(status, cluster.now):
+            certainty = PROVEN if keeps_ending(status, cluster.now) else PROBABLE
+            yield _defect(failing, container, _how_killed(status), certainty)
+        elif _is_killed_at_start(status):
+            yield _defect(failing, container, "is OOM-killed before it can start", PROVEN)
+
+
+def lacks_any_memory(failing: FailingPods) -> bool:
+    """Return whether a pod's memory limit is too small even for its sandbox. For example, `64m` means 0.064 bytes."""
+    limit = failing.pod.main.resources.limits.get("memory")
+    if not limit or not failing.warnings:
+        return False
+    return 0 < quantity(limit) < _MIN_SANDBOX_BYTES
+
+
+def _is_sandbox_killed(failing: FailingPods) -> bool:
+    return lacks_any_memory(failing) or _KILLED_AT_START.search(failing.warning("FailedCreatePodSandBox")) is not None
+
+
+def _is_killed_at_start(status: ContainerStatus) -> bool:
+    states = (status.ended, status.state.waiting)
+    return not status.ready and any(state and _KILLED_AT_START.search(state.message) for state in states)
+
+
+def _how_killed(status: ContainerStatus) -> str:
+    if status.restart_count:
+        return f"was OOM-killed and has restarted {counted(status.restart_count, 'time')}"
+    return "was OOM-killed"
+
+
+def _defect(failing: FailingPods, container: Container, how: str, certainty: float) -> Finding:
+    reason, fix, command = _exceeded_limit(failing, container)
+    what = f"{failing.title(container)} {how}, because {reason}."
+    return of_pods(
+        failing, fault="out_of_memory", what=what, fix=fix, command=command, aspect=_memory_use, certainty=certainty
+    )
+
+
+def _exceeded_limit(failing: FailingPods, container: Container) -> Explanation:
+    """Explain which limit was exceeded: the pod's, the container's or the node's."""
+    app, pod = failing.app, failing.pod
+    declared = container.resources.limits.get("memory")
+    applied = (status.resources.limits.get("memory") for status in pod.statuses if status.name == container.name)
+    limit = next(applied, None) or declared
+    pod_limit = pod.spec.resources.limits.get("memory")
+    if pod_limit and not declared:
+        return Explanation(
+            reason=f"the containers of its pod need more than their shared memory limit of {pod_limit}",
+            fix=f"Raise the pod-level memory limit of {app.name}, and then check whether its memory use keeps growing.",
+            command=patch_pods(app, {"resources": {"limits": {"memory": _raised(pod_limit)}}}),
+        )
+    if not limit:
+        return Explanation(
+            reason=f"it has no memory limit and node {pod.spec.node_name} ran out of memory",
+            fix=f"Set a memory request and limit for {app.name} that match its actual usage.",
+            command=change(app, "edit"),
+        )
+    reason = f"it needs more than its memory limit of {limit}"
+    if declared and quantity(limit) < quantity(declared):
+        pending = next((each for each in pod.status.conditions if each.type.startswith("PodResize")), None)
+        detail = f": {quote(pending.message)}" if pending and pending.message else ""
+        return Explanation(
+            reason=f"{reason}. A resize to {declared} has not been applied{detail}",
+            fix=f"Make room for the resize on node {pod.spec.node_name}, or recreate the pod with the new limit.",
+            command=on(pod, "describe"),
+        )
+    return Explanation(
+        reason=reason,
+        fix=f"Raise the memory limit of {app.name}, and then check whether its memory use keeps growing.",
+        command=change(app, "set resources", f"--containers={container.name}", f"--limits=memory={_raised(limit)}"),
+    )
+
+
+def _raised(limit: str) -> str:
+    return quantity_text("memory", max(_SUGGESTED_LIMIT_FACTOR * quantity(limit), _MIN_SUGGESTED_LIMIT_BYTES))
+
+
+def _memory_use(pods: Template) -> object:
+    containers = [(each.image, each.env, each.resources.limits.get("memory")) for each in pods.spec.every]
+    return containers, pods.spec.resources.limits.get("memory")
