@@ -5,9 +5,9 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import numpy as np
 
+from ..agents.diagnosis import diagnose
 from ..analysis.learning.fitting import Example
 from ..analysis.learning.local_weights import learn_weights, likeliest_rows
-from ..analysis.root_cause.ranking import gather
 from ..analysis.weights import Weights
 from ..domain.base import Value
 from ..domain.telemetry import FloatArray
@@ -72,7 +72,7 @@ def gather_examples(sets: Iterable[LabelledSet]) -> dict[str, list[Example]]:
     return {
         each.name: [
             Example(
-                gather(case.observations, case.alerting, case.impact).rows,
+                diagnose(case.observations, case.alerting, case.impact).rows,
                 case.service,
                 case.kinds,
                 also_right=case.also_right,

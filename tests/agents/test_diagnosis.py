@@ -4,13 +4,13 @@ from dataclasses import replace
 import pytest
 
 from incident_commander.agents import diagnosis
+from incident_commander.analysis.root_cause.confidence import lacks_deciding_telemetry
 from incident_commander.domain.base import ServiceName
-from incident_commander.domain.findings import Diagnosis, Evidence, FaultKind, Hypothesis, Location, Verdict
-from incident_commander.domain.provenance import Provenance
+from incident_commander.domain.findings import Diagnosis, FaultKind, Hypothesis, Location, Verdict
 from incident_commander.domain.telemetry import Gap, MetricSeries, Signal
 
 from ..analysis.root_cause.test_ranking import cascade, deploy, observe
-from ..analysis.series import EPOCH, level, series, step
+from ..analysis.series import level, series, step
 from .cases import NOTHING, blinded, case_of, plan
 
 GUILTY = deploy("orders-db", 296, "Take sessions from the shared pool", "+ pool.acquire()")
@@ -169,19 +169,9 @@ def test_without_metrics_the_alerting_service_is_named_as_a_guess_and_no_other_f
 def test_a_cause_is_not_confirmed_where_what_would_have_refuted_it_could_not_be_read(
     fault: FaultKind, unread: tuple[Signal, ...], verdict: Verdict
 ) -> None:
-    def seen(signal: Signal) -> Evidence:
-        provenance = Provenance(kind="simulated", source="test")
-        return Evidence(signal=signal, what="x", when=EPOCH, weight=4.0, provenance=provenance)
-
-    lead = Hypothesis(
-        rank=1,
-        service=ServiceName("orders-db"),
-        fault=fault,
-        probability=0.99,
-        evidence=(seen("metrics"), seen("topology")),
-    )
+    cause = Hypothesis(rank=1, service=ServiceName("orders-db"), fault=fault, probability=0.99)
     gaps = tuple(Gap(signal=signal, reason="not read", remedy="read it") for signal in unread)
-    assert diagnosis.verdict_of(lead, 0.9, gaps) == verdict
+    assert lacks_deciding_telemetry(cause, gaps) == (verdict != "confirmed")
 
 
 @pytest.mark.parametrize("is_measured", [True, False])

@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.agents import diagnosis, panel, resolution
 from incident_commander.agents.case import Case
-from incident_commander.agents.diagnosis import CONFIRMED, SEEN_UNAIDED
 from incident_commander.agents.resolution import propose
 from incident_commander.analysis.learning.similar_incidents import CAP, recall, similar
+from incident_commander.analysis.root_cause.confidence import CONFIRMED, MIN_UNAIDED_PROBABILITY
 from incident_commander.domain.ballot import VOTERS, Judgement
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import Evidence
@@ -82,7 +82,7 @@ def test_whatever_it_says_nothing_is_confirmed_or_named_on_its_word_alone(
     if found.cause is None:
         return
     unaided = plain.get((found.cause.service, found.cause.fault), 0.0)
-    assert unaided >= SEEN_UNAIDED
+    assert unaided >= MIN_UNAIDED_PROBABILITY
     if found.verdict == "confirmed":
         assert unaided >= CONFIRMED
 
@@ -135,8 +135,10 @@ def test_it_speaks_to_too_few_voters_for_a_quorum(round: int) -> None:
 
 @pytest.mark.parametrize("signal", ["memory", "model"])
 def test_testimony_does_not_count_as_a_second_kind_of_telemetry(signal) -> None:
-    seen = diagnosis.examine(OVERLOADED.case()).diagnosis.hypotheses[0]
-    metrics = tuple(each for each in seen.evidence if each.signal == "metrics")
-    said = metrics[0].model_copy(update={"signal": signal})
-    assert diagnosis.verdict_of(seen.model_copy(update={"evidence": (*metrics, said)}), 0.95, ()) == "likely"
-    assert diagnosis.verdict_of(seen, 0.95, ()) == "confirmed"
+    case = OVERLOADED.case()
+    metrics = tuple(each for each in case.observations.metrics if each.metric.startswith("cpu"))
+    case = replace(case, observations=replace(case.observations, metrics=metrics, logs=()))
+    cause = diagnosis.examine(case).diagnosis.cause
+    witness = word(Cause(service=cause.service, fault=cause.fault), 5.0)
+    witness = witness.updated({"evidence": witness.evidence.updated({"signal": signal})})
+    assert diagnosis.examine(remembering(case, witness)).diagnosis.verdict == "likely"

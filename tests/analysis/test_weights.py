@@ -5,9 +5,8 @@ from pydantic import ValidationError
 
 from incident_commander.analysis import weights
 from incident_commander.analysis.learning.fitting import Example, fit_weights
-from incident_commander.analysis.root_cause.ranking import Row
-from incident_commander.analysis.root_cause.registry import LEAD_RULES, load_rules
-from incident_commander.analysis.root_cause.weighing import CANDIDATE_RULES
+from incident_commander.analysis.root_cause.evidence import Row
+from incident_commander.analysis.root_cause.registry import CANDIDATE_RULES, LEAD_RULES, load_rules
 
 START = {"helps": 1.0, "misleads": 2.0, "unused": -3.0}
 ROWS = (Row("a", "unknown", {"helps": 1.0}), Row("b", "unknown", {"misleads": 1.0}), Row(None, "unknown", {}))

@@ -3,7 +3,7 @@
 import pytest
 
 from incident_commander.analysis.learning.fitting import Example
-from incident_commander.analysis.root_cause.ranking import Row
+from incident_commander.analysis.root_cause.evidence import Row
 from incident_commander.analysis.weights import prior_weights
 from incident_commander.bench.local_learning import local_learning_table, measure
 from incident_commander.bench.reading import BadData

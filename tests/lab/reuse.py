@@ -16,7 +16,7 @@ from incident_commander.analysis.logs.templates import mining, varying
 from incident_commander.analysis.logs.templates.scanning import Scanner
 from incident_commander.analysis.meaning import symptoms
 from incident_commander.analysis.observations.series.baseline import SplitSeries
-from incident_commander.analysis.root_cause.gathering import Gathered
+from incident_commander.analysis.root_cause.pipeline import Analysis
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.findings import Impact
 from incident_commander.domain.ports import Environment
@@ -47,7 +47,7 @@ def reused_results() -> Iterator[None]:
         (symptoms, "kinds_said", cache(symptoms.kinds_said)),
         (SplitSeries, "of", staticmethod(cache(SplitSeries.of))),
         (stages, "observe", _once_at_each_moment(stages.observe)),
-        (diagnosis, "gather", _once_for_each_reading(diagnosis.gather)),
+        (diagnosis, "analyse", _once_for_each_reading(diagnosis.analyse)),
     )
     with contextlib.ExitStack() as stack:
         for owner, name, replacement in replacements:
@@ -92,16 +92,16 @@ def _caching(new_scanner: Callable[[frozenset[str]], Scanner]) -> Callable[[froz
     return new_caching_scanner
 
 
-def _once_for_each_reading(gather: Callable[..., Gathered]) -> Callable[..., Gathered]:
-    """Cache the evidence by the identity of the observations, which cannot be hashed."""
-    calls: list[tuple[Observations, tuple[object, ...], Gathered]] = []
+def _once_for_each_reading(analyse: Callable[..., Analysis]) -> Callable[..., Analysis]:
+    """Cache the analysis by the identity of the observations, which cannot be hashed."""
+    calls: list[tuple[Observations, tuple[object, ...], Analysis]] = []
 
-    def cached(observations: Observations, *others: object) -> Gathered:
-        for earlier, earlier_others, gathered in calls:
+    def cached(observations: Observations, *others: object) -> Analysis:
+        for earlier, earlier_others, analysis in calls:
             if earlier is observations and earlier_others == others:
-                return gathered
-        gathered = gather(observations, *others)
-        calls.append((observations, others, gathered))
-        return gathered
+                return analysis
+        analysis = analyse(observations, *others)
+        calls.append((observations, others, analysis))
+        return analysis
 
     return cached

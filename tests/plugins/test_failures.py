@@ -11,7 +11,7 @@ import pytest
 
 from incident_commander.actions import plugins as executors
 from incident_commander.analysis.root_cause import plugin_rules
-from incident_commander.analysis.root_cause.ranking import gather, rank
+from incident_commander.analysis.root_cause.pipeline import analyse
 from incident_commander.api import ApiServices, build_api
 from incident_commander.connections import executor_of, sources_of
 from incident_commander.domain.ports import ActionFailed, OutcomeUnknown, SourceUnavailable
@@ -145,7 +145,9 @@ async def test_telemetry_that_cannot_be_read_is_a_gap_without_the_options(instal
 
 def test_a_rule_that_fails_leaves_the_diagnosis_as_it_is(install, settings, broken):
     install("evidence_rules", EvidenceRule(weight=4, find=broken))
-    assert gather(SEEN, ALERTING, None, settings().plugin_choice()).rows == gather(SEEN, ALERTING).rows
+    assert (
+        analyse(SEEN, ALERTING, None, settings().plugin_choice()).evidence.rows == analyse(SEEN, ALERTING).evidence.rows
+    )
     assert [row.state for row in plugin_rows(settings())] == ["degraded"]
 
 
@@ -155,12 +157,12 @@ def test_a_rule_counts_once_for_a_cause_with_its_own_weight_unless_it_is_disable
     against = [replace(finding, strength=-0.5)]
     install("evidence_rules", EvidenceRule(weight=2, find=lambda _: many))
     install("evidence_rules", EvidenceRule(weight=1, find=lambda _: against), "doubt", "doubt")
-    causes = rank(gather(SEEN, ALERTING, None, settings().plugin_choice())).hypotheses
+    causes = analyse(SEEN, ALERTING, None, settings().plugin_choice()).ranking.hypotheses
     evidence = [(h.service, e.rule, e.weight) for h in causes for e in (*h.evidence, *h.against) if ":" in e.rule]
     assert evidence == [("orders", "plugin:acme", 2.0), ("orders", "plugin:doubt", -0.5)]
     assert causes[0].fault == "disk_full"
     disabled = settings(disabled_plugins=["acme"]).plugin_choice()
-    assert gather(SEEN, ALERTING, None, disabled).rows == gather(SEEN, ALERTING).rows
+    assert analyse(SEEN, ALERTING, None, disabled).evidence.rows == analyse(SEEN, ALERTING).evidence.rows
 
 
 def controller(**methods):

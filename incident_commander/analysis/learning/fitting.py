@@ -12,7 +12,7 @@ import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
-from ..root_cause.ranking import Row
+from ..root_cause.evidence import Row
 from ..weights import Weights
 
 PULL = 0.02

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from ..root_cause.ranking import Row
+from ..root_cause.evidence import Row
 from ..weights import Weights
 from .fitting import Example, fit_weights
 

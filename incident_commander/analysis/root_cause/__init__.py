@@ -1,5 +1,6 @@
-"""Ranks the services and faults that may have caused an incident, with evidence for and against each."""
+"""Finds the root cause of an incident. Start reading at `pipeline.py`, which calls the steps in order."""
 
-from .ranking import Ranking, rank_causes
+from .pipeline import rank_causes
+from .ranking import Ranking
 
 __all__ = ["Ranking", "rank_causes"]

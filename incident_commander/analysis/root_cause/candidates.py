@@ -1,124 +1,141 @@
-"""Builds the candidate root causes (pairs of a service and a kind of fault), and finds which ones explain others."""
+"""Lists the possible root causes. Each is a pair of a service and a kind of fault, which may be `unknown`."""
 
-import math
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ..anomalies.deviations import Deviation
-from ..call_graph import CallGraph
+from ..anomalies.outliers import outliers
+from ..clues import SLIGHT, Clue, Lead
 from ..meaning.metric_kinds import meaning_of
+from .affected_services import is_machine
+from .context import Candidate, CauseContext
+from .explaining_away import explained_by_dependencies, load_sources
 from .leads import Leads
-from .reading import IncidentReading
-from .resources import GROWN, SIMULTANEOUS_SECONDS, WAITING, fault_shown, is_symptom, own_strength, traffic_factor
+from .origin.observed_origin import observed_origin
+from .reading import USUAL_ALERT_DELAY_SECONDS, IncidentReading
+from .requirements import has_evidence_for
+from .resources import fault_shown, is_symptom, own_strength
+from .traces.request_changes import RequestChanges, request_changes
+from .walk import Walk
 
-LOADS: frozenset[FaultKind] = frozenset(("overload", "attack_traffic"))
-"""The faults caused by too many requests, which spread from callers to their dependencies."""
-_LEAST = 0.1
-"""The minimum strength at which an abnormal resource becomes a candidate cause."""
-_ONE_SCRAPE_SECONDS = 15.0
-"""The time by which a cause can lag behind its effect in the metrics, because metrics are scraped at intervals."""
-_OUTSIDE = 0.8
-"""The strength given to the symptoms of an external service, which reports no resource metrics."""
-_LOGGING_SHARE = 0.5
-"""Missing logs suggest that a service is external only if at least this share of the calling services have logs.
+_MIN_RESOURCE_STRENGTH = 0.1
+"""The strength at which an abnormal resource becomes a candidate. It is low, because the ranking sorts them out."""
+_EXTERNAL_STRENGTH = 0.8
+"""The weight of an external service's symptoms. They stand in for the resource metrics that it does not report."""
+_MIN_LOGGING_SHARE = 0.5
+"""Missing logs suggest that a service is external only if at least this share of the calling services have logs."""
+_CLEAR_TRACE_IMPACT = 0.7
+"""The impact at which traces show the problem so clearly that outliers are taken for side effects or noise."""
 
-The value was set by judgement.
-"""
-_PARTLY = 0.4
-"""The factor that applies when a dependency only partly explains a caller's problem.
-
-This is the case if the dependency has symptoms but no known fault, or if the caller's problem is its CPU or memory
-usage.
-"""
+_Candidates = dict[tuple[ServiceName, FaultKind], Candidate]
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Candidate:
-    """A candidate root cause, which is a service and a kind of fault. Instances are compared by identity.
+def list_candidates(reading: IncidentReading, walk: Walk, leads: Leads) -> CauseContext:
+    """Return the candidate causes, together with what the rules need in order to judge them."""
+    observed = _observed_candidates(reading, leads)
+    requests = request_changes(reading.telemetry.traces, reading.since, reading.telemetry.logs)
+    origin = _origin_clues(reading)
+    outlier_clues = _outlier_clues(reading, observed, requests)
 
-    Attributes:
-        own: The deviation that best shows the fault, or None if only an alert or a lead suggests it.
-        strength: How clearly the service's own resources show the fault, in [0, 1].
-        led: The strength of the best lead for this candidate, in [0, 1].
-        is_older: Whether the fault began long before the problem that the alerts report.
-    """
+    onsets = _suspected_services(reading, walk, requests, origin, outlier_clues)
+    candidates = (*observed, *_candidates_without_fault(onsets, observed))
+    sources = load_sources(candidates, reading)
+    return CauseContext(
+        reading=reading,
+        walk=walk,
+        leads=leads,
+        candidates=candidates,
+        observed=observed,
+        requests=requests,
+        origin=origin,
+        outliers=outlier_clues,
+        load_sources=sources,
+        explained=explained_by_dependencies(candidates, sources, reading),
+    )
 
-    service: ServiceName
-    fault: FaultKind
-    deviation: Deviation | None
-    strength: float
-    onset: float
-    lead_strength: float = 0.0
-    is_older: bool = False
 
-
-def seen_candidates(reading: IncidentReading, leads: Leads) -> tuple[Candidate, ...]:
-    """Return a candidate for each fault that a service's resources or a lead suggest.
-
-    A service with unexplained symptoms gets the fault `unknown`.
-    """
-    found: dict[tuple[ServiceName, FaultKind], Candidate] = {}
-    outside = set() if reading.components.is_discovered else _outside(reading) - {lead.service for lead in leads.leads}
-    for d in reading.abnormal:
-        service = d.series.service
-        fault = fault_shown(d, reading.telemetry.topology.kind_of(service), reading.deviations)
-        if fault == "memory_leak" and any(
-            (each.about, each.kind) == (service, "memory_limit") for each in reading.observations
-        ):
-            fault = "out_of_memory"  # a store that is full of data has no leak, and a restart would lose that data
-        strength = (
-            own_strength(d)
-            if fault != "connection_pool_exhaustion" or reading.has_evidence_for(service, fault)
-            else 0.0
-        )
-        if d.meaning.resource == "queue" and reading.consumers(service):
-            continue
-        if strength < _LEAST:
-            if not is_symptom(d):
-                continue
-            strength, fault = (_OUTSIDE * d.score, "dependency_failure") if service in outside else (0.0, "unknown")
-        known = found.get((service, fault))
-        is_older = reading.is_older(d)
-        if known is None or (not is_older, strength) > (not known.is_older, known.strength):
-            onset = min(d.onset, known.onset) if known and not known.is_older else d.onset
-            found[service, fault] = Candidate(service, fault, d, strength, onset, is_older=is_older)
+def _observed_candidates(reading: IncidentReading, leads: Leads) -> tuple[Candidate, ...]:
+    """Return a candidate for each fault that a service's metrics or a lead suggest."""
+    candidates: _Candidates = {}
+    external = _external_services(reading) - {lead.service for lead in leads.leads}
+    for deviation in reading.abnormal:
+        if candidate := _candidate_for(deviation, reading, is_external=deviation.series.service in external):
+            _keep_clearest(candidate, candidates)
     for lead in leads.leads:
-        # An attack replaces the overload that it causes.
-        replaced = found.pop((lead.service, "overload"), None) if lead.fault == "attack_traffic" else None
-        symptoms = found.get((lead.service, "unknown"))
-        known = (
-            found.get((lead.service, lead.fault))
-            or replaced
-            or symptoms
-            or Candidate(lead.service, lead.fault, None, 0.0, lead.onset)
-        )
-        led = max(lead.strength, known.lead_strength if known.fault == lead.fault else 0.0)
-        found[lead.service, lead.fault] = replace(
-            known, fault=lead.fault, onset=min(lead.onset, known.onset), lead_strength=led
-        )
-    return tuple(found[key] for key in sorted(found))
+        _add_lead(lead, candidates)
+    return tuple(candidates[key] for key in sorted(candidates))
 
 
-def _outside(reading: IncidentReading) -> set[ServiceName]:
+def _candidate_for(deviation: Deviation, reading: IncidentReading, *, is_external: bool) -> Candidate | None:
+    """Return the cause that an abnormal metric suggests. Latency and errors suggest a fault of an unknown kind."""
+    service = deviation.series.service
+    if deviation.meaning.resource == "queue" and reading.consumers(service):
+        return None  # a growing queue is a problem of its consumers
+    unknown = Candidate(service, "unknown", deviation.onset, deviation, is_older=reading.is_older(deviation))
+    fault, strength = _resource_fault(deviation, reading), own_strength(deviation)
+    is_unproven_pool = fault == "connection_pool_exhaustion" and not has_evidence_for(fault, service, reading)
+    if strength >= _MIN_RESOURCE_STRENGTH and not is_unproven_pool:
+        return replace(unknown, fault=fault, resource_strength=strength)
+    if not is_symptom(deviation):
+        return None
+    if is_external:
+        return replace(unknown, fault="dependency_failure", resource_strength=_EXTERNAL_STRENGTH * deviation.score)
+    return unknown
+
+
+def _resource_fault(deviation: Deviation, reading: IncidentReading) -> FaultKind:
+    service = deviation.series.service
+    fault = fault_shown(deviation, reading.telemetry.topology.kind_of(service), reading.deviations)
+    # A store that is full of data has no leak, and a restart would lose that data.
+    is_full_store = any(each.about == service and each.kind == "memory_limit" for each in reading.observations)
+    return "out_of_memory" if fault == "memory_leak" and is_full_store else fault
+
+
+def _keep_clearest(new: Candidate, candidates: _Candidates) -> None:
+    """Add a candidate, unless another metric shows the same fault better. A recent change beats an older one."""
+    known = candidates.setdefault((new.service, new.fault), new)
+    if (not new.is_older, new.resource_strength) > (not known.is_older, known.resource_strength):
+        onset = new.onset if known.is_older else min(new.onset, known.onset)
+        candidates[new.service, new.fault] = replace(new, onset=onset)
+
+
+def _add_lead(lead: Lead, candidates: _Candidates) -> None:
+    """Add a lead's cause. It builds on what the metrics show of the same fault, or else on the service's symptoms."""
+    # An attack replaces the overload that it causes.
+    overload = candidates.pop((lead.service, "overload"), None) if lead.fault == "attack_traffic" else None
+    same_fault = candidates.get((lead.service, lead.fault))
+    symptoms = candidates.get((lead.service, "unknown"))
+    base = same_fault or overload or symptoms or Candidate(lead.service, lead.fault, lead.onset)
+    candidates[lead.service, lead.fault] = replace(
+        base,
+        fault=lead.fault,
+        onset=min(lead.onset, base.onset),
+        lead_strength=max(lead.strength, same_fault.lead_strength if same_fault else 0.0),
+    )
+
+
+def _external_services(reading: IncidentReading) -> set[ServiceName]:
     """Return the services that appear to be external.
 
     Such a service is called by others, but has no outgoing calls, logs, deployments or resource metrics. The result is
     empty if the internal services also lack this telemetry, because its absence then proves nothing.
     """
-    seen, graph = reading.telemetry, reading.graph
-    inside = {s.service for s in seen.metrics if meaning_of(s.metric, s.unit).kind == "saturation"}
-    inside |= {c.service for c in seen.changes if c.service and c.kind == "deploy"}
-    logging = _logging(reading)
-    if not inside and len(logging & graph.callees.keys()) < _LOGGING_SHARE * len(graph.callees):
+    if reading.components.is_discovered:
         return set()
-    return graph.callers.keys() - graph.callees.keys() - inside - logging
+    telemetry, calling = reading.telemetry, reading.graph.callees.keys()
+    internal = {each.service for each in telemetry.metrics if meaning_of(each.metric, each.unit).kind == "saturation"}
+    internal |= {change.service for change in telemetry.changes if change.service and change.kind == "deploy"}
+    with_logs = _services_with_logs(reading)
+    if not internal and len(with_logs & calling) < _MIN_LOGGING_SHARE * len(calling):
+        return set()
+    return reading.graph.callers.keys() - calling - internal - with_logs
 
 
-def _logging(reading: IncidentReading) -> set[ServiceName]:
-    """Return the services whose logs are collected. A service with only one new informational line is excluded."""
+def _services_with_logs(reading: IncidentReading) -> set[ServiceName]:
+    """Return the services whose logs are collected. One new informational line may be an event from elsewhere."""
     logs = reading.telemetry.logs
     counts = Counter(record.service for record in logs)
     return {
@@ -128,70 +145,71 @@ def _logging(reading: IncidentReading) -> set[ServiceName]:
     }
 
 
-def further_candidates(onsets: Mapping[ServiceName, float], known: Sequence[Candidate]) -> tuple[Candidate, ...]:
-    """Return a candidate with the fault `unknown` for each suspected service that has no candidate yet."""
-    named = {candidate.service for candidate in known if candidate.fault == "unknown"}
-    return tuple(Candidate(service, "unknown", None, 0.0, onsets[service]) for service in sorted(onsets.keys() - named))
+def _origin_clues(reading: IncidentReading) -> dict[ServiceName, Clue]:
+    """Follow the added latency or errors down from the alerting service that is nearest to customers."""
+    telemetry, graph = reading.telemetry, reading.graph
+    starts = [service for service in reading.alerting if service in graph.callees]
+    if not starts or reading.components.is_discovered:
+        return {}
+    start = max(starts, key=lambda name: (name in reading.symptomatic, len(graph.dependencies(name)), name))
+    watched = {meaning_of(name).kind for alert in telemetry.alerts if alert.service == start for name in alert.metrics}
+    only_alert_shows_latency = watched == {"latency"} and start not in reading.symptomatic
+    origin = observed_origin(
+        telemetry.metrics,
+        graph,
+        start,
+        reading.first_affected_at or reading.since,
+        telemetry.window.end.timestamp(),
+        "latency" if only_alert_shows_latency else None,
+    )
+    if origin is None:
+        return {}
+    # A failing cache still responds quickly, so its latency says nothing.
+    return {name: clue for name, clue in origin.clues.items() if telemetry.topology.kind_of(name) != "cache"}
 
 
-def explained_by(
-    candidate: Candidate,
-    candidates: Sequence[Candidate],
+def _outlier_clues(
+    reading: IncidentReading, observed: Sequence[Candidate], requests: RequestChanges
+) -> dict[ServiceName, Clue]:
+    if any(candidate.is_clear for candidate in observed) or requests.harm >= _CLEAR_TRACE_IMPACT:
+        return {}
+    return outliers(reading.telemetry.metrics, reading.telemetry.window.end.timestamp())
+
+
+def _suspected_services(
     reading: IncidentReading,
-    sources: Mapping[ServiceName, ServiceName],
-) -> tuple[float, ServiceName | None]:
-    """Return how much of the candidate's problem a dependency explains, in [0, 1], and the name of that dependency."""
-    best: tuple[float, ServiceName | None] = (0.0, None)
-    if candidate.fault in ("attack_traffic", "credential_compromise"):
-        return best
-    below = frozenset(reading.graph.dependencies(candidate.service))
-    # Waiting (latency, pools, queues, retries) travels up the calls; CPU and storage use is a service's own.
-    waits = candidate.deviation is None or candidate.strength == 0 or candidate.deviation.meaning.resource in WAITING
-    waits = waits or (candidate.fault == "overload" and is_retried(candidate.service, reading.deviations))
-    for other in (other for other in candidates if other.service in below and not other.is_older):
-        if (
-            candidate.fault in LOADS
-            and not other.lead_strength
-            and other.fault in LOADS
-            and sources.get(other.service) == candidate.service
-        ):
-            continue
-        if other.onset > candidate.onset and candidate.service in reading.graph.dependencies(other.service):
-            continue
-        share = math.exp(-max(0.0, other.onset - candidate.onset - _ONE_SCRAPE_SECONDS) / SIMULTANEOUS_SECONDS)
-        if shown := max(other.strength, other.lead_strength):
-            share *= shown * (1.0 if waits else _PARTLY)
-        elif candidate.service in reading.consumers(other.service) and other.deviation is None:
-            continue
-        else:
-            share *= _PARTLY * (other.deviation.score if other.deviation else 1.0) * (candidate.strength == 0)
-        if share > best[0]:
-            best = (share, other.service)
-    return best
+    walk: Walk,
+    requests: RequestChanges,
+    origin: Mapping[ServiceName, Clue],
+    outlier_clues: Mapping[ServiceName, Clue],
+) -> dict[ServiceName, float]:
+    """Return each service that anything points to, with the onset of its problem. A later source dates it better."""
+    onsets = {service: at.timestamp() for service, at in reading.alerting.items()}
+    for service, clue in outlier_clues.items():
+        if not is_machine(service, reading.telemetry):
+            onsets[service] = clue.at or reading.onset
+    onsets |= {name: state.main.since for name, state in walk.states.items() if walk.strengths[name] >= SLIGHT}
+    onsets.update(_just_changed_dependencies(reading))
+    onsets |= dict.fromkeys(requests.suspects(), max(reading.onset, reading.since))
+    origins = [service for service, clue in origin.items() if clue.strength > SLIGHT]
+    onsets |= dict.fromkeys(origins, reading.first_affected_at or reading.since)
+    onsets |= {service: alert.onset or reading.onset for service, alert in reading.symptom_alerts.items()}
+    return onsets
 
 
-def load_sources(
-    candidates: Sequence[Candidate], graph: CallGraph, found: tuple[Deviation, ...]
-) -> dict[ServiceName, ServiceName]:
-    """Map each overloaded service to an overloaded caller whose traffic grew at least about as much and as early."""
-    onsets = {d.series.service: d.onset for d in reversed(found) if d.meaning.kind == "traffic" and d.ongoing}
-    growth = {
-        c.service: traffic_factor(c.service, found) for c in candidates if c.fault in LOADS and c.service in onsets
-    }
-    overloaded = [c for c in candidates if c.fault in LOADS and growth.get(c.service, 0.0) > GROWN]
-    return {
-        called.service: caller.service
-        for caller in sorted(overloaded, key=lambda c: (c.strength, -c.onset, c.service))
-        for called in overloaded
-        if called.service in graph.callees.get(caller.service, ())
-        and caller.strength >= _PARTLY
-        and growth[caller.service] * GROWN > growth[called.service]
-        and onsets[caller.service] <= onsets[called.service] + SIMULTANEOUS_SECONDS
-    }
+def _just_changed_dependencies(reading: IncidentReading) -> Iterator[tuple[ServiceName, float]]:
+    """Yield the dependencies that were changed when an alerting service was first affected, with that time."""
+    affected_at = reading.first_affected_at
+    if not affected_at:
+        return
+    dependencies = {name for service in reading.alerting for name in reading.graph.dependencies(service)}
+    for change in reading.telemetry.changes:
+        if change.service in dependencies and abs(affected_at - change.at.timestamp()) <= USUAL_ALERT_DELAY_SECONDS:
+            yield change.service, affected_at
 
 
-def is_retried(service: ServiceName, found: tuple[Deviation, ...]) -> bool:
-    """Return whether a service's traffic grew only after its latency or errors did, which indicates retries."""
-    own = [d for d in found if d.series.service == service and d.ongoing]
-    grown, suffered = [d.onset for d in own if d.meaning.kind == "traffic"], [d.onset for d in own if is_symptom(d)]
-    return bool(grown and suffered) and min(grown) > min(suffered)
+def _candidates_without_fault(onsets: Mapping[ServiceName, float], observed: Sequence[Candidate]) -> list[Candidate]:
+    """Return a candidate with the fault `unknown` for each suspected service that does not have one yet."""
+    observed_onsets = {each.service: each.onset for each in observed}
+    lacking = onsets.keys() - {each.service for each in observed if each.fault == "unknown"}
+    return [Candidate(name, "unknown", observed_onsets.get(name, onsets[name])) for name in sorted(lacking)]

@@ -4,25 +4,33 @@ from dataclasses import dataclass, replace
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
+from ...domain.plugins import PluginChoice
 from ...domain.telemetry import Observations
 from ..call_graph import CallGraph
 from ..changes.failed_rollouts import with_failed_rollouts
 from ..clues import Lead, Passing
+from .plugin_rules import plugin_leads
 from .reading import IncidentReading, reading_of
 from .registry import FOR_ALL_AGENTS, LEAD_RULES, load_rules
+from .requirements import has_evidence_for
 
 
 @dataclass(frozen=True, slots=True)
 class Leads:
-    """The suspected causes of a problem, and the reasons why it may end by itself."""
+    """The suspected causes of a problem, and the reasons why it may end by itself.
+
+    Attributes:
+        objections: The evidence against causes that the rules of plugins found.
+    """
 
     leads: tuple[Lead, ...]
     passing: tuple[Passing, ...]
+    objections: tuple[Lead, ...] = ()
 
     def to(self, service: ServiceName, fault: FaultKind) -> tuple[Lead, ...]:
         """Return the leads that suggest this kind of fault in this service, strongest first."""
-        fitting = (lead for lead in self.leads if lead.service == service and lead.fault == fault)
-        return tuple(sorted(fitting, key=lambda lead: -lead.support))
+        matching = (lead for lead in self.leads if lead.service == service and lead.fault == fault)
+        return tuple(sorted(matching, key=lambda lead: -lead.support))
 
     def at(self, service: ServiceName, fault: FaultKind) -> Lead | None:
         """Return the strongest lead that suggests this kind of fault in this service, or None."""
@@ -33,12 +41,12 @@ class Leads:
 
         Reasons that were found for the service's callers and dependencies are also considered.
         """
-        near = (
-            p
-            for p in self.passing
-            if service in (p.service, *graph.dependents(p.service), *graph.dependencies(p.service))
-        )
-        return max(near, key=lambda passing: passing.clue.strength, default=None)
+        related = [
+            each
+            for each in self.passing
+            if service in (each.service, *graph.dependents(each.service), *graph.dependencies(each.service))
+        ]
+        return max(related, key=lambda passing: passing.clue.strength, default=None)
 
     @property
     def passes(self) -> float:
@@ -47,31 +55,44 @@ class Leads:
 
     @property
     def concern(self) -> float:
-        """The severity of the most serious suspected cause, in [0, 1].
-
-        It can be high before customers are affected.
-        """
+        """The severity of the most serious suspected cause, in [0, 1]. It can be high before customers are affected."""
         return max((lead.concern for lead in self.leads), default=0.0)
 
 
-def leads_in(observations: Observations) -> Leads:
-    """Return the suspected causes found by the rules that all voting agents share."""
-    return read_leads(reading_of(observations), shared_only=True)
-
-
-def read_leads(reading: IncidentReading, *, shared_only: bool = False) -> Leads:
-    """Run the rules that suggest causes, in alphabetical order. A kind of fault needs its observations."""
-    load_rules()
-    found = [
-        (name, each)
-        for name in sorted(FOR_ALL_AGENTS if shared_only else LEAD_RULES)
-        for each in LEAD_RULES[name](reading)
-    ]
-    suggested = (replace(each, rule=name) for name, each in found if isinstance(each, Lead) and each.support > 0)
-    leads = (
-        lead
-        for lead in suggested
-        if lead.defect or lead.rule == "stopped_service" or reading.has_evidence_for(lead.service, lead.fault)
+def suggest_leads(reading: IncidentReading, plugins: PluginChoice | None = None) -> Leads:
+    """Return the causes that the built-in rules and the rules of the given plugins suggest."""
+    built_in = _run_rules(reading, shared_only=False)
+    from_plugins = plugin_leads(reading, plugins) if plugins else ()
+    return Leads(
+        leads=(*built_in.leads, *(lead for lead in from_plugins if lead.support > 0)),
+        passing=built_in.passing,
+        objections=tuple(lead for lead in from_plugins if lead.support < 0),
     )
-    passing = tuple(each for _, each in found if isinstance(each, Passing))
-    return Leads(with_failed_rollouts(leads, reading.telemetry.changes), passing)
+
+
+def leads_in(telemetry: Observations) -> Leads:
+    """Return the suspected causes found by the rules that all voting agents share."""
+    return _run_rules(reading_of(telemetry), shared_only=True)
+
+
+def _run_rules(reading: IncidentReading, *, shared_only: bool) -> Leads:
+    load_rules()
+    leads: list[Lead] = []
+    passing: list[Passing] = []
+    for name in sorted(FOR_ALL_AGENTS if shared_only else LEAD_RULES):
+        for result in LEAD_RULES[name](reading):
+            if isinstance(result, Passing):
+                passing.append(result)
+            else:
+                leads.append(replace(result, rule=name))
+    supported = (lead for lead in leads if _is_supported(lead, reading))
+    return Leads(with_failed_rollouts(supported, reading.telemetry.changes), tuple(passing))
+
+
+def _is_supported(lead: Lead, reading: IncidentReading) -> bool:
+    """Return whether a lead has the signs that its kind of fault requires. A defect is proof of its own kind."""
+    if lead.support <= 0:
+        return False
+    if lead.defect is not None or lead.rule == "stopped_service":
+        return True
+    return has_evidence_for(lead.fault, lead.service, reading)

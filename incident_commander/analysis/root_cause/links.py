@@ -2,10 +2,10 @@
 
 from typing import Literal
 
+from ...domain.base import ServiceName
 from ..call_graph import mentioned
-from .candidates import Candidate
-from .rules.topology import reached_by
-from .weighing import CauseContext
+from .context import HOSTILE_FAULTS, LOAD_FAULTS, Candidate, CauseContext
+from .dependencies import stores_behind
 
 Link = Literal["known", "weak", "none"]
 """How a cause is linked to the alerts.
@@ -19,21 +19,50 @@ _MACHINE_LABELS = ("node", "host", "instance")
 
 def link_of(candidate: Candidate, context: CauseContext) -> Link:
     """Return how a candidate cause is linked to the alerts."""
-    reading, service, logs = context.reading, candidate.service, context.reading.telemetry.logs
-    alerts = [each.alert for each in reading.alerts]
-    machines = {value for alert in alerts for name, value in alert.labels if name in _MACHINE_LABELS}
-    shown = context.defect_of(candidate)
-    defect = next((each for each in reading.defects if shown and each.defect is shown.defect), None)
-    reaches = defect.explains_alert if defect else not reached_by(candidate, context).isdisjoint(reading.alerted)
-    if reaches or service in machines:
+    reading = context.reading
+    machines = {value for each in reading.alerts for name, value in each.alert.labels if name in _MACHINE_LABELS}
+    if candidate.service in machines:
         return "known"
-    is_felt = reading.signal_onset is not None or any(each.service in reading.alerted for each in reading.symptoms)
-    is_suggested = (
-        not alerts
-        or defect is not None
-        or any(mentioned(alert.text, (service,)) for alert in alerts)
-        or not reading.alerted.isdisjoint(reading.graph.dependencies(service))
-        or (service in context.requests.diverted and any(log.service in reading.alerted for log in logs))
-        or (is_felt and not candidate.is_older)
-    )
-    return "weak" if is_suggested else "none"
+    if lead := context.defect_lead(candidate):
+        explains_alert = any(each.defect is lead.defect and each.explains_alert for each in reading.defects)
+        return "known" if explains_alert else "weak"
+    if not affected_by(candidate, context).isdisjoint(reading.alerted):
+        return "known"
+    return "weak" if _is_link_suggested(candidate, context) else "none"
+
+
+def affected_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
+    """Return the services that a cause can affect: those that it affects directly, and all that depend on them."""
+    directly = {candidate.service, *_loaded_by(candidate, context)}
+    lead = context.defect_lead(candidate)
+    if lead is not None and lead.defect is not None:
+        directly.update(lead.defect.affected)
+        directly.update(() if lead.is_guess else context.reading.alerting)
+    if context.walk.reaches(candidate.service):
+        directly |= context.reading.alerted
+    return directly.union(*map(context.reading.graph.dependents, directly))
+
+
+def _loaded_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:
+    """Return the dependencies that get more work because of a cause."""
+    service, reading = candidate.service, context.reading
+    loaded = {other for other, source in context.load_sources.items() if source == service}
+    loaded |= {queue for queue in reading.graph.callees.get(service, ()) if service in reading.consumers(queue)}
+    if candidate.fault in HOSTILE_FAULTS or (candidate.fault in LOAD_FAULTS and candidate.lead_strength):
+        loaded.update(reading.graph.dependencies(service))
+    elif reading.telemetry.topology.kind_of(service) == "cache":
+        loaded |= stores_behind(service, reading)
+    return loaded
+
+
+def _is_link_suggested(candidate: Candidate, context: CauseContext) -> bool:
+    service, reading = candidate.service, context.reading
+    if not reading.alerts or any(mentioned(each.alert.text, (service,)) for each in reading.alerts):
+        return True
+    # A caller can overload the alerting service, or send it bad requests.
+    if not reading.alerted.isdisjoint(reading.graph.dependencies(service)):
+        return True
+    if service in context.requests.diverted and any(log.service in reading.alerted for log in reading.telemetry.logs):
+        return True
+    has_symptoms = reading.signal_onset is not None or any(each.service in reading.alerted for each in reading.symptoms)
+    return has_symptoms and not candidate.is_older

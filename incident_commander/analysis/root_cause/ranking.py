@@ -1,35 +1,54 @@
 """Weighs the gathered evidence and ranks the root causes.
 
 The evidence for and against each candidate is summed as log-likelihood ratios. The posterior is normalised over all
-candidates and the possibility that there is no observable fault. Affected services are distinguished from causes by
-explaining away (Pearl 1988, ch. 4): a dependency's problem explains the latency and errors of its callers, but never
-the reverse.
+candidates and the possibility that there is no observable fault.
 """
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
-from datetime import datetime
+from dataclasses import dataclass, field
 
 import numpy as np
 
 from ...domain.base import ServiceName
-from ...domain.findings import Evidence, Hypothesis, Impact
+from ...domain.findings import Evidence, Hypothesis
 from ...domain.memory import Cause, Witness
-from ...domain.telemetry import FloatArray, Observations, from_epoch
+from ...domain.telemetry import Observations, from_epoch
 from ..anomalies.deviations import Deviation
 from ..changes.review import Review
 from ..weights import Weights, shipped_weights
 from .affected_services import affected_services
-from .gathering import Gathered, Row, Suspect, gather
+from .context import CauseContext
+from .evidence import GatheredEvidence, Row, Suspect
 from .links import Link
 from .plugin_rules import weight_of
 from .resources import SIMULTANEOUS_SECONDS
 
-__all__ = ["Gathered", "Ranking", "Row", "gather", "rank", "rank_causes"]
+_UNLISTED_CAUSE_PROBABILITY = 0.03
+"""The probability reserved for causes that are not among the candidates, so that no cause is ever certain."""
 
-_UNTHOUGHT_OF = 0.03
-"""The probability reserved for causes that are not among the candidates."""
+
+@dataclass(frozen=True, slots=True)
+class Adjustments:
+    """What changes the ranking besides the incident's own evidence.
+
+    Attributes:
+        weights: Weights that replace the defaults of the given rules.
+        testimony: Evidence from past incidents and people. It can reweight observed causes but never adds a cause.
+        learned: The weights that this installation has learned. Like testimony, they cannot make a cause confirmed,
+            or likely if the other evidence for it is weak.
+    """
+
+    weights: Weights = field(default_factory=dict)
+    testimony: tuple[Witness, ...] = ()
+    learned: Weights = field(default_factory=dict)
+
+    def testimony_about(self, row: Row) -> list[Evidence]:
+        """Return what past incidents and people say about a cause, or about there being none."""
+        cause = None if row.service is None else Cause(service=row.service, fault=row.fault)
+        return [witness.evidence for witness in self.testimony if witness.cause == cause]
+
+
+NO_ADJUSTMENTS = Adjustments()
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,9 +65,9 @@ class Ranking:
             and AI models.
         unaided_there: The probability that the top hypothesis names the right service, computed in the same way as
             `unaided`.
-        guessed: Whether the top hypothesis's kind of fault is based only on keywords in logs, or whether timing is
-            its only link to the alerts.
+        guessed: Whether the top hypothesis lacks the proof that a likely cause needs. Only `rank_causes` sets it.
         link: How the top hypothesis is linked to the alerts.
+        top_suspect: The candidate and the clues behind the top hypothesis.
     """
 
     hypotheses: tuple[Hypothesis, ...]
@@ -62,100 +81,124 @@ class Ranking:
     unaided_there: float
     guessed: bool = False
     link: Link = "known"
+    top_suspect: Suspect | None = field(default=None, compare=False, repr=False)
+
+    @property
+    def top(self) -> Hypothesis | None:
+        """The most probable hypothesis, or None if there is none."""
+        return self.hypotheses[0] if self.hypotheses else None
+
+    @property
+    def service_probability(self) -> float:
+        """The probability that the cause is in the service of the top hypothesis, whatever its kind."""
+        return min(1.0, sum(each.probability for each in self.hypotheses if each.service == self.first_failing))
 
 
-def rank_causes(
-    observations: Observations,
-    impact: Impact | None = None,
-    alerting: Mapping[ServiceName, datetime] | None = None,
-    testimony: Sequence[Witness] = (),
-) -> Ranking:
-    """Rank the root causes of the problem at the end of the observed window. See `gather` and `rank`."""
-    return rank(gather(observations, alerting or {}, impact), testimony=testimony)
+@dataclass(frozen=True, slots=True)
+class _Weighed:
+    suspect: Suspect
+    probability: float
+    unaided_probability: float
 
 
-def rank(
-    gathered: Gathered,
-    weights: Weights | None = None,
-    testimony: Sequence[Witness] = (),
-    learned: Weights | None = None,
-) -> Ranking:
-    """Rank the candidate causes by their evidence.
+def rank(evidence: GatheredEvidence, adjustments: Adjustments = NO_ADJUSTMENTS) -> Ranking:
+    """Rank the candidate causes by their evidence."""
+    context = evidence.context
+    default_weights = {**shipped_weights(), **adjustments.weights}
+    weights = {**default_weights, **adjustments.learned}
+    scores = [
+        row.score(weights) + sum(each.weight for each in adjustments.testimony_about(row)) for row in evidence.rows
+    ]
+    unaided_scores = [row.score(default_weights) for row in evidence.rows]
+    # The rows of the suspects come first, so `map` leaves out the "no cause" rows.
+    ranked = list(map(_Weighed, evidence.suspects, _posterior(scores), _posterior(unaided_scores)))
+    ranked.sort(key=lambda each: (-each.probability, each.suspect.onset, each.suspect.service, each.suspect.fault))
 
-    Args:
-        weights: Weights that override the defaults of the given rules.
-        testimony: Evidence from past incidents and people. It can reweight observed causes but never adds a cause.
-        learned: The weights that this installation has learned. Like testimony, they do not affect `unaided`.
-    """
-    given = {**shipped_weights(), **(weights or {})}
-    used, context, suspects = {**given, **(learned or {})}, gathered.context, gathered.suspects
-    told: defaultdict[Cause | None, list[Evidence]] = defaultdict(list)
-    for witness in testimony:
-        told[witness.cause].append(witness.evidence)
-    causes = [None if row.service is None else Cause(service=row.service, fault=row.fault) for row in gathered.rows]
-    belief = _posterior(
-        [row.score(used) + sum(e.weight for e in told[c]) for row, c in zip(gathered.rows, causes, strict=True)]
-    )
-    unaided = _posterior([row.score(given) for row in gathered.rows])
-    order = sorted(
-        range(len(suspects)), key=lambda i: (-belief[i], suspects[i].onset, suspects[i].service, suspects[i].fault)
-    )
-    blamed = {review.service: review.change.reference for review in context.reviews if review.blamed}
-    # A change causes the problem of one service: the likeliest of those where it is suspected.
-    broke = {blamed.get(suspects[i].service): suspects[i].service for i in reversed(order)}
-    hypotheses = []
-    for place, i in enumerate(order, 1):
-        each, change = suspects[i], blamed.get(suspects[i].service)
-        if each.defect is not None:
-            change = each.defect.rollout or each.defect.change or None
-        elif broke[change] != each.service:
-            change = None
-        evidence = (*_evidence(each, used, context.reading.telemetry), *told[causes[i]])
-        hypotheses.append(
-            Hypothesis(
-                rank=place, service=each.service, fault=each.fault, onset=from_epoch(each.onset),
-                change=change, defect=each.defect, probability=min(1.0, float(belief[i])),
-                evidence=tuple(sorted((e for e in evidence if e.weight > 0), key=lambda e: -e.weight)),
-                against=tuple(sorted((e for e in evidence if e.weight < 0), key=lambda e: e.weight)),
-            )
-        )  # fmt: skip
-    leading = suspects[order[0]].service if order else None
+    top = ranked[0].suspect if ranked else None
+    service = top.service if top else None
     return Ranking(
-        hypotheses=tuple(hypotheses),
-        nothing=max(0.0, 1.0 - float(belief[: len(suspects)].sum())),
-        first_failing=leading,
-        blast_radius=() if leading is None else _blast_radius(leading, gathered),
+        hypotheses=_hypotheses(ranked, weights, adjustments, context),
+        nothing=max(0.0, 1.0 - sum(each.probability for each in ranked)),
+        first_failing=service,
+        blast_radius=_blast_radius(service, evidence) if service else (),
         deviations=context.reading.deviations,
-        harm=gathered.harm,
-        reviews=tuple(review for review in context.reviews if review.service == leading),
-        unaided=float(unaided[order[0]]) if order else 0.0,
-        unaided_there=min(1.0, sum(float(unaided[i]) for i in order if suspects[i].service == leading)),
-        guessed=bool(order) and suspects[order[0]].is_guess,
-        link=suspects[order[0]].link if order else "known",
+        harm=evidence.impact,
+        reviews=tuple(review for review in context.reviews if review.service == service),
+        unaided=ranked[0].unaided_probability if ranked else 0.0,
+        unaided_there=min(1.0, sum(each.unaided_probability for each in ranked if each.suspect.service == service)),
+        link=top.link if top else "known",
+        top_suspect=top,
     )
 
 
-def _posterior(scores: Sequence[float]) -> FloatArray:
+def _posterior(scores: Sequence[float]) -> list[float]:
     odds = np.exp(np.array(scores) - max(scores))
-    return np.asarray((1.0 - _UNTHOUGHT_OF) * odds / odds.sum())
+    return [float(each) for each in (1.0 - _UNLISTED_CAUSE_PROBABILITY) * odds / odds.sum()]
 
 
-def _evidence(suspect: Suspect, weights: Weights, observations: Observations) -> list[Evidence]:
+def _hypotheses(
+    ranked: Sequence[_Weighed], weights: Weights, adjustments: Adjustments, context: CauseContext
+) -> tuple[Hypothesis, ...]:
+    changes = _change_of_each_service([each.suspect.service for each in ranked], context.reviews)
+    hypotheses = []
+    for place, weighed in enumerate(ranked, start=1):
+        suspect = weighed.suspect
+        cited = [
+            *_weighed_clues(suspect, weights, context.reading.telemetry),
+            *adjustments.testimony_about(suspect.row),
+        ]
+        cited.sort(key=lambda each: -abs(each.weight))
+        hypothesis = Hypothesis(
+            rank=place,
+            service=suspect.service,
+            fault=suspect.fault,
+            onset=from_epoch(suspect.onset),
+            change=_change_behind(suspect, changes),
+            defect=suspect.defect,
+            probability=min(1.0, weighed.probability),
+            evidence=tuple(each for each in cited if each.weight > 0),
+            against=tuple(each for each in cited if each.weight < 0),
+        )
+        hypotheses.append(hypothesis)
+    return tuple(hypotheses)
+
+
+def _change_of_each_service(ranked: Sequence[ServiceName], reviews: Sequence[Review]) -> dict[ServiceName, str]:
+    """Return the change that is blamed for each service. A change that fits several goes to the likeliest of them."""
+    blamed = {review.service: review.change.reference for review in reviews if review.blamed}
+    likeliest_service = {blamed[service]: service for service in reversed(ranked) if service in blamed}
+    return {service: change for change, service in likeliest_service.items()}
+
+
+def _change_behind(suspect: Suspect, changes: Mapping[ServiceName, str]) -> str | None:
+    if suspect.defect is not None:
+        return suspect.defect.rollout or suspect.defect.change or None
+    return changes.get(suspect.service)
+
+
+def _weighed_clues(suspect: Suspect, weights: Weights, telemetry: Observations) -> list[Evidence]:
     return [
         Evidence(
-            signal=clue.signal, what=clue.what, when=from_epoch(suspect.onset if clue.at is None else clue.at),
-            service=suspect.service, weight=weight_of(name, weights) * clue.strength, rule=name,
-            strength=round(clue.strength, 3), provenance=observations.provenance_of(clue.signal, suspect.service),
+            signal=clue.signal,
+            what=clue.what,
+            when=from_epoch(suspect.onset if clue.at is None else clue.at),
+            service=suspect.service,
+            weight=weight_of(rule, weights) * clue.strength,
+            rule=rule,
+            strength=round(clue.strength, 3),
+            provenance=telemetry.provenance_of(clue.signal, suspect.service),
         )
-        for name, clue in suspect.clues
-    ]  # fmt: skip
+        for rule, clue in suspect.clues
+    ]
 
 
-def _blast_radius(origin: ServiceName, gathered: Gathered) -> tuple[ServiceName, ...]:
-    reading = gathered.context.reading
-    defect = next((each.defect for each in gathered.suspects if each.service == origin and each.defect), None)
-    affected = {*reading.symptomatic, *((*defect.affected, *reading.alerted) if defect else ())}
-    if reading.telemetry.topology.calls:
-        return tuple(service for service in reading.graph.dependents(origin) if service in affected)
-    since = reading.onset - SIMULTANEOUS_SECONDS
-    return affected_services(origin, since, reading.telemetry, reading.patterns, reading.graph)
+def _blast_radius(origin: ServiceName, evidence: GatheredEvidence) -> tuple[ServiceName, ...]:
+    reading = evidence.context.reading
+    if not reading.telemetry.topology.calls:
+        since = reading.onset - SIMULTANEOUS_SECONDS
+        return affected_services(origin, since, reading.telemetry, reading.patterns, reading.graph)
+    affected = set(reading.symptomatic)
+    defects = [each.defect for each in evidence.suspects if each.service == origin and each.defect]
+    if defects:
+        affected.update(defects[0].affected, reading.alerted)
+    return tuple(service for service in reading.graph.dependents(origin) if service in affected)

@@ -1,19 +1,25 @@
 """The registry of evidence rules. Each rule is named after its function and has its weight in `evidence.toml`.
 
-There are two kinds of rule. A "lead rule" reads the observations and suggests causes, which are called leads. A
-"candidate rule" examines one suggested cause and returns clues for or against it. Rules do not know their weights, so
-the same clues can be weighed in different ways. Candidate rules depend on the leads, so `weighing` registers them.
+There are two kinds of rule. A lead rule, in `lead_rules/`, reads the telemetry and suggests causes, which are called
+leads. A candidate rule, in `rules/`, examines one possible cause and returns clues for or against it. Rules do not know
+their weights, so the same clues can be weighed in different ways.
 """
 
 from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING
 
 from ...extensions.entry_points import built_in
-from ..clues import Lead, Passing
+from ..clues import Clue, Lead, Passing
 from .reading import IncidentReading
 
+if TYPE_CHECKING:
+    from .context import Candidate, CauseContext
+
 LeadRule = Callable[[IncidentReading], Iterable[Lead | Passing]]
+CandidateRule = Callable[["Candidate", "CauseContext"], Iterable[Clue]]
 
 LEAD_RULES: dict[str, LeadRule] = {}
+CANDIDATE_RULES: dict[str, CandidateRule] = {}
 FOR_ALL_AGENTS: set[str] = set()
 """The names of the rules that suggest causes to every voting agent. Only the diagnosis agent uses the other rules."""
 
@@ -33,3 +39,9 @@ def shared_lead_rule(function: LeadRule) -> LeadRule:
     """Register a rule that proposes causes to every voting agent."""
     FOR_ALL_AGENTS.add(function.__name__)
     return lead_rule(function)
+
+
+def rule(function: CandidateRule) -> CandidateRule:
+    """Register a rule that judges a proposed cause."""
+    CANDIDATE_RULES[function.__name__] = function
+    return function

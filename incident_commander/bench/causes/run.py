@@ -1,4 +1,4 @@
-"""Gathers the evidence of each labelled case once, chooses the weights, and scores the diagnoses."""
+"""Diagnoses each labelled case, chooses the weights, and scores the diagnoses."""
 
 import pickle
 import tempfile
@@ -8,9 +8,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import IO, TYPE_CHECKING, Literal
 
-from ...agents.diagnosis import conclude
+from ...agents.diagnosis import diagnose
 from ...analysis.learning.fitting import Example, fit_weights
-from ...analysis.root_cause.ranking import Gathered, gather
 from ...analysis.weights import Weights, prior_weights, shipped_weights, write_weights
 from ..reading import BadData
 from .ablation import ablate
@@ -30,13 +29,12 @@ class _Case:
     """The part of a case that stays in memory.
 
     Attributes:
-        cpu_seconds: The CPU time spent gathering the case's evidence.
+        shipped_score: The score of the diagnosis with the default weights.
         position: The offset of the rest of the case in the temporary file.
     """
 
-    label: Label
     example: Example
-    cpu_seconds: float
+    shipped_score: CaseScore
     position: int
 
 
@@ -59,14 +57,14 @@ def run_causes(
     Raises:
         BadData: there are no cases, a case cannot be read, or the weights cannot be written.
     """
-    # A conclusion needs the telemetry of its case, which waits in a file until the weights are known.
+    # The telemetry of each case waits in a file until the weights are known.
     with tempfile.TemporaryFile(prefix="incident-commander-causes-") as waiting:
-        cases = [_gather(case, waiting) for each in sets for case in each.cases()]
+        cases = [_first_pass(case, waiting) for each in sets for case in each.cases()]
         if not cases:
             raise BadData("The sets hold no incident. Give another folder with --data, or more seeds with --seeds.")
-        examples = [(case.label.set, case.example) for case in cases]
+        examples = [(case.shipped_score.set, case.example) for case in cases]
         used, weights = _weights_by_set(examples, mode)
-        scores = [_score(case, waiting, weights[case.label.set]) for case in cases]
+        scores = [_score(case, waiting, weights[case.shipped_score.set]) for case in cases]
         asked = _ask_model(trial, most_asked, cases, scores, waiting, weights) if trial else []
     ablation = ablate(examples, weights) if with_ablation else ()
     compared = compare(scores, asked, trial.provenance) if trial else None
@@ -80,27 +78,29 @@ def fit_on_sets(examples: Sequence[tuple[str, Example]]) -> Weights:
     return fit_weights(weighted, prior_weights())
 
 
-def _gather(case: LabelledCase, waiting: IO[bytes]) -> _Case:
+def _first_pass(case: LabelledCase, waiting: IO[bytes]) -> _Case:
+    """Diagnose a case with the default weights, which also gives the evidence that other weights are fitted on."""
     begun = time.process_time()
-    gathered = gather(case.observations, case.alerting, case.impact)
-    seconds = time.process_time() - begun
+    findings = diagnose(case.observations, case.alerting, case.impact)
+    shipped_score = score(Label.of(case), findings.diagnosis, time.process_time() - begun)
     position = waiting.tell()
-    pickle.dump((gathered, case), waiting, pickle.HIGHEST_PROTOCOL)
-    example = Example(gathered.rows, case.service, case.kinds, also_right=case.also_right)
-    return _Case(Label.of(case), example, seconds, position)
+    pickle.dump(case, waiting, pickle.HIGHEST_PROTOCOL)
+    return _Case(Example(findings.rows, case.service, case.kinds, also_right=case.also_right), shipped_score, position)
 
 
-def _load(case: _Case, waiting: IO[bytes]) -> tuple[Gathered, LabelledCase]:
+def _load(case: _Case, waiting: IO[bytes]) -> LabelledCase:
     waiting.seek(case.position)
-    gathered, labelled = pickle.load(waiting)
-    return gathered, labelled
+    labelled: LabelledCase = pickle.load(waiting)
+    return labelled
 
 
 def _score(case: _Case, waiting: IO[bytes], weights: Weights) -> CaseScore:
-    gathered, _ = _load(case, waiting)
+    if weights == shipped_weights():
+        return case.shipped_score
+    labelled = _load(case, waiting)
     begun = time.process_time()
-    diagnosis = conclude(gathered, weights).diagnosis
-    return score(case.label, diagnosis, case.cpu_seconds + time.process_time() - begun)
+    diagnosis = diagnose(labelled.observations, labelled.alerting, labelled.impact, weights=weights).diagnosis
+    return score(Label.of(labelled), diagnosis, time.process_time() - begun)
 
 
 def _ask_model(
@@ -115,9 +115,12 @@ def _ask_model(
     chosen = in_turn([(at, each.set) for at, each in enumerate(scores) if trial.asks_about(each.verdict)], most)
     asked = []
     for number, at in enumerate(chosen, 1):
-        label, (gathered, labelled) = cases[at].label, _load(cases[at], waiting)
+        labelled = _load(cases[at], waiting)
+        label = Label.of(labelled)
         trial.report(f"Case {number} of {len(chosen)}: {label.set}/{label.name}")
-        found = conclude(gathered, weights[label.set]).diagnosis
+        found = diagnose(
+            labelled.observations, labelled.alerting, labelled.impact, weights=weights[label.set]
+        ).diagnosis
         case = trial.case(labelled.observations, labelled.alerting, labelled.impact)
         asked.append(model_case(label, scores[at], trial.consult(case, found), trial.provenance))
     return asked

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 from ...analysis.call_graph import CallGraph
 from ...analysis.changes.in_effect import changes_in_effect
 from ...analysis.root_cause.alerts import ReadAlert
-from ...analysis.root_cause.reading import LONGEST_WAIT_SECONDS, IncidentReading
+from ...analysis.root_cause.reading import MAX_ALERT_DELAY_SECONDS, IncidentReading
 from ...analysis.root_cause.traces.request_changes import request_changes
 from ...analysis.words import sentence
 from ...domain.base import ServiceName
@@ -112,7 +112,7 @@ def _onset(reading: IncidentReading) -> datetime:
     if (
         errors and reading.first_affected_at is None
     ):  # nothing dates the problem but the alert, which may have waited for long
-        quiet = max(min(each.at for each in seen.logs) + 10 * _LAG, onset - timedelta(seconds=LONGEST_WAIT_SECONDS))
+        quiet = max(min(each.at for each in seen.logs) + 10 * _LAG, onset - timedelta(seconds=MAX_ALERT_DELAY_SECONDS))
         firsts += [each.lines[0].at for each in errors if each.lines[0].at > quiet and each.before >= _FAIR_SHARE]
     return min(firsts) - _MOMENT if firsts and min(firsts) < onset else onset
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from ...analysis.learning.fitting import Example
 from ...analysis.learning.local_weights import likeliest_rows
-from ...analysis.root_cause.ranking import Row
+from ...analysis.root_cause.evidence import Row
 from ...analysis.weights import shipped_weights
 from ...domain.base import Digest, IncidentId, ServiceName, Value
 from ...domain.findings import Diagnosis, FaultKind

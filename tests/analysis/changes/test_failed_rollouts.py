@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import numpy as np
 import pytest
 
-from incident_commander.analysis.root_cause.ranking import rank_causes
+from incident_commander.analysis.root_cause import rank_causes
 from incident_commander.domain.telemetry import Change, MetricSeries, Observations, Topology, Window
 
 BEGAN = datetime(2026, 3, 2, 12, tzinfo=UTC)

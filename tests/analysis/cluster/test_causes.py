@@ -7,8 +7,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import conclude, diagnose
-from incident_commander.analysis.root_cause.gathering import gather
+from incident_commander.agents.diagnosis import diagnose
 from incident_commander.analysis.root_cause.leads import leads_in
 from incident_commander.domain.cluster import quantity, quantity_text
 from incident_commander.domain.cluster.revisions import RESTARTED
@@ -220,12 +219,12 @@ def test_a_host_outside_the_cluster_is_no_missing_service(shop):
     assert shop.defects() == shop.defects(latent=True) == ()
 
 
-def test_gathered_evidence_gives_the_same_diagnosis_after_it_was_stored(shop):
+def test_telemetry_gives_the_same_diagnosis_after_it_was_sent_to_another_process(shop):
     shop.configure("cart", serviceAccountName="robot")
     shop.refuse("cart", 'serviceaccount "robot" not found')
     seen = shop.observations()
-    stored = pickle.dumps(gather(seen, {"web": seen.onset_hint}))
-    assert conclude(pickle.loads(stored)).diagnosis == shop.diagnosis()
+    stored = pickle.dumps(seen)
+    assert diagnose(pickle.loads(stored), {"web": seen.onset_hint}).diagnosis == shop.diagnosis()
 
 
 def test_every_voter_gets_the_defect_as_a_lead(shop):

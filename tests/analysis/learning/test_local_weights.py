@@ -10,7 +10,7 @@ from incident_commander.analysis.learning.local_weights import (
     likeliest_rows,
     taught_rules,
 )
-from incident_commander.analysis.root_cause.ranking import Row
+from incident_commander.analysis.root_cause.evidence import Row
 
 START = {"busy": 2.0, "errors": 1.0, "calm": -1.0, "unseen": 1.0}
 ROWS = (

@@ -6,7 +6,8 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import _still_stands, diagnose
+from incident_commander.agents.diagnosis import diagnose
+from incident_commander.agents.earlier_cause import keeps_earlier_cause
 from incident_commander.domain.findings import Diagnosis
 from incident_commander.domain.telemetry import LogRecord, MetricSeries, Observations, Service, Topology, Window
 
@@ -81,8 +82,8 @@ def test_an_exporter_that_cannot_log_in_is_no_outage():
 
 def test_a_cause_is_kept_until_new_evidence_points_elsewhere():
     read_only = found(replace(FAILING, logs=logged("web", "mysql: server is running with the --read-only option")))
-    assert _still_stands(read_only, Diagnosis(verdict="inconclusive"))
-    assert not _still_stands(read_only, found(replace(FAILING, logs=logged("web", "Too many open files"))))
+    assert keeps_earlier_cause(read_only, Diagnosis(verdict="inconclusive"))
+    assert not keeps_earlier_cause(read_only, found(replace(FAILING, logs=logged("web", "Too many open files"))))
 
 
 def test_a_second_fault_is_mentioned_in_the_next_step():
@@ -205,7 +206,7 @@ def test_the_host_name_of_the_system_itself_is_not_an_unmonitored_dependency():
 
 def test_a_less_certain_reading_of_the_same_service_does_not_withdraw_a_cause():
     earlier = found(replace(FAILING, logs=logged("web", "Too many open files")))
-    assert _still_stands(earlier, found(replace(FAILING, logs=POOL_FULL)))
+    assert keeps_earlier_cause(earlier, found(replace(FAILING, logs=POOL_FULL)))
 
 
 def test_cache_misses_do_not_explain_a_pool_that_idle_sessions_hold():

@@ -5,9 +5,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from incident_commander.agents.diagnosis import conclude, diagnose
+from incident_commander.agents.diagnosis import diagnose
 from incident_commander.analysis.root_cause.alerts import read_alert
-from incident_commander.analysis.root_cause.ranking import gather
+from incident_commander.analysis.root_cause.pipeline import analyse
+from incident_commander.analysis.root_cause.ranking import Adjustments
 from incident_commander.domain.telemetry import AlertSignal, Service
 
 from ..series import EPOCH, level, series, step
@@ -149,10 +150,10 @@ def test_errors_that_are_two_samples_old_already_point_to_the_dependency():
 
 def test_learned_weights_cannot_confirm_a_cause():
     busy = series("orders", "cpu_utilization", "percent", step(20, 72, BROKE, N, 5))
-    gathered = gather(observe([*calm("orders"), slow("orders"), busy]), {"orders": at(BROKE + 6)})
+    incident = observe([*calm("orders"), slow("orders"), busy]), {"orders": at(BROKE + 6)}
     doubtful, sure = {"no_cause": 9.0}, {"no_cause": 0.0, "exhausted_resource": 15.0}
-    assert conclude(gathered, sure).diagnosis.verdict == "confirmed"
-    assert conclude(gathered, doubtful, learned=sure).diagnosis.verdict != "confirmed"
+    assert analyse(*incident, adjustments=Adjustments(sure)).diagnosis.verdict == "confirmed"
+    assert analyse(*incident, adjustments=Adjustments(doubtful, learned=sure)).diagnosis.verdict != "confirmed"
 
 
 @pytest.mark.parametrize(

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 
 from incident_commander.analysis.clues import Lead
+from incident_commander.analysis.root_cause import rank_causes
 from incident_commander.analysis.root_cause.leads import leads_in
-from incident_commander.analysis.root_cause.ranking import rank_causes
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import Impact
 from incident_commander.domain.provenance import Provenance

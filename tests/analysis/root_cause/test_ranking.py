@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from incident_commander.analysis.root_cause.ranking import Ranking, rank_causes
+from incident_commander.analysis.root_cause import Ranking, rank_causes
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import Impact
 from incident_commander.domain.provenance import Provenance

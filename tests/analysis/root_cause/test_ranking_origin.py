@@ -1,6 +1,6 @@
 """Where the trouble of the alerting service begins, as one clue beside the others: metrics and the calls alone."""
 
-from incident_commander.analysis.root_cause.ranking import Ranking, rank_causes
+from incident_commander.analysis.root_cause import Ranking, rank_causes
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import MetricSeries
 

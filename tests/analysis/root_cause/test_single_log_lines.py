@@ -2,7 +2,7 @@ from typing import Literal
 
 import pytest
 
-from incident_commander.analysis.root_cause.ranking import rank_causes
+from incident_commander.analysis.root_cause import rank_causes
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import LogRecord
 

@@ -5,8 +5,8 @@ from collections.abc import Iterable
 import numpy as np
 import pytest
 
+from incident_commander.analysis.root_cause import Ranking, rank_causes
 from incident_commander.analysis.root_cause.lead_rules.stopped_services import stopped_service
-from incident_commander.analysis.root_cause.ranking import Ranking, rank_causes
 from incident_commander.analysis.root_cause.reading import IncidentReading
 from incident_commander.domain.telemetry import MetricSeries
 

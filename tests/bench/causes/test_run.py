@@ -8,7 +8,7 @@ import pytest
 
 from incident_commander.analysis import weights
 from incident_commander.analysis.learning.fitting import Example
-from incident_commander.analysis.root_cause.ranking import Row
+from incident_commander.analysis.root_cause.evidence import Row
 from incident_commander.analysis.weights import Weights, prior_weights, shipped_weights
 from incident_commander.bench.causes import run
 from incident_commander.bench.causes.ablation import ablate

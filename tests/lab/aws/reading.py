@@ -3,8 +3,7 @@
 from contextlib import asynccontextmanager
 
 from incident_commander.actions.policy import DenyAll
-from incident_commander.agents.diagnosis import conclude
-from incident_commander.analysis.root_cause.gathering import gather
+from incident_commander.agents.diagnosis import diagnose
 from incident_commander.domain.base import utc_now
 from incident_commander.ingest.aws_resources import under_resource_names
 from incident_commander.ingest.bad_alert import BadAlert
@@ -66,4 +65,4 @@ async def diagnosed(account, monkeypatch):
     """Return the observations and the diagnosis."""
     async with connected(account, monkeypatch) as sources:
         seen, alerting = await observed(account, sources)
-    return seen, conclude(gather(seen, alerting)).diagnosis
+    return seen, diagnose(seen, alerting).diagnosis

@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
-from incident_commander.agents.diagnosis import conclude
-from incident_commander.analysis.root_cause.gathering import gather
+from incident_commander.agents import diagnosis as agent
 from incident_commander.cli import command_line
 from incident_commander.replay.case_secrets import without_any_secret
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case
@@ -48,7 +47,7 @@ async def test_the_cause_is_named_with_its_cure_and_an_export_gives_the_same_ans
     alert = CaseAlert(service=first.service, metric="", threshold=None, fired_at=first.fired_at)
     write_case(tmp_path, without_any_secret(CaseFolder(alert, seen)))
     case = read_case(tmp_path)
-    again = conclude(gather(case.observations, case.alerting)).diagnosis.defect
+    again = agent.diagnose(case.observations, case.alerting).diagnosis.defect
     assert (again.what, again.fix) == (defect.what, defect.fix)
 
 

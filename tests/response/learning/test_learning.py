@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from incident_commander.analysis.root_cause.ranking import Row
+from incident_commander.analysis.root_cause.evidence import Row
 from incident_commander.analysis.weights import shipped_weights
 from incident_commander.domain.base import IncidentId
 from incident_commander.domain.findings import Diagnosis, Hypothesis, Location

@@ -5,11 +5,10 @@ A failing cache is easy to miss, because the stores behind it show clearer sympt
 
 from collections.abc import Iterator
 
-from ....domain.base import ServiceName
 from ...anomalies.deviations import Deviation
-from ...call_graph import CallGraph
 from ...clues import DECISIVE, STRONG, Clue, Lead
 from ...words import sentence
+from ..dependencies import stores_behind
 from ..reading import IncidentReading
 from ..registry import shared_lead_rule
 from ..resources import SIMULTANEOUS_SECONDS, is_symptom, own_strength
@@ -37,12 +36,6 @@ def cache_misses(reading: IncidentReading) -> Iterator[Lead]:
         yield Lead(cache, "slow_queries" if is_database else "cache_failure", drop.onset, tuple(clues), concern=0.0)
 
 
-def asked_instead(cache: ServiceName, graph: CallGraph) -> frozenset[ServiceName]:
-    """Return the other dependencies of a cache's callers, which may receive the requests that miss the cache."""
-    callers = graph.callers.get(cache, frozenset())
-    return frozenset().union(*(graph.callees.get(caller, frozenset()) for caller in callers)) - {cache, *callers}
-
-
 def _is_large_drop_in_hits(deviation: Deviation) -> bool:
     if deviation.meaning.kind != "cache":
         return False
@@ -55,7 +48,7 @@ def _is_large_drop_in_hits(deviation: Deviation) -> bool:
 
 def _strain_on_stores(drop: Deviation, reading: IncidentReading) -> Deviation | None:
     """Return the most important problem that the stores behind a cache have had since its hit ratio fell."""
-    stores = asked_instead(drop.series.service, reading.graph)
+    stores = stores_behind(drop.series.service, reading)
     for deviation in reading.harmful:
         if deviation.series.service not in stores or deviation.onset < drop.onset - SIMULTANEOUS_SECONDS:
             continue

@@ -8,22 +8,25 @@ from ....domain.texts.wording import clock_time, date_time, listed
 from ...clues import SUPPORTING, Clue
 from ...meaning.metric_kinds import milliseconds
 from ...words import amount
-from ..candidates import Candidate
+from ..context import Candidate, CauseContext
+from ..links import affected_by
 from ..reading import IncidentReading
-from ..weighing import CauseContext, rule
-from .topology import graph_certainty, reached_by
+from ..registry import rule
+from .topology import MAX_LISTED_SERVICES, graph_certainty
 
-_MATTERS = 0.05
-"""A dependency explains an alerting service's added latency only if it contributes at least this share."""
+_MIN_LATENCY_SHARE = 0.05
+"""The share of an alerting service's added latency that a dependency must add. It is low, since calls can repeat."""
 
 
 @rule
 def alert_without_metric(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Suspect an alerting service a little, even if none of its metrics is abnormal."""
     service, reading = candidate.service, context.reading
-    shown = any(c.service == service or c.service in reading.consumers(service) for c in context.observed)
-    if service in reading.symptom_alerts and not shown:
+    if any(map(context.observed_at, (service, *reading.consumers(service)))):
+        return
+    if service in reading.symptom_alerts:
         yield Clue("alerts", reading.symptom_alerts[service].sentence)
-    elif service in reading.alerting and not shown:
+    elif service in reading.alerting:
         onset = from_epoch(candidate.onset)
         since = clock_time(onset) if onset.date() == reading.telemetry.window.end.date() else date_time(onset)
         yield Clue("alerts", f"An alert for {service} has been firing since {since} UTC, but no metric shows why.")
@@ -31,50 +34,61 @@ def alert_without_metric(candidate: Candidate, context: CauseContext) -> Iterato
 
 @rule
 def only_alerting_service(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Suspect a service a little more if no other service has an alert."""
     if context.reading.alerting.keys() == {candidate.service}:
         yield Clue("alerts", f"Only {candidate.service} has an alert.")
 
 
 @rule
 def signal_did_not_move(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if all(each.is_steady and each.fault == "unknown" for each in context.reading.alerts):
-        for each in context.reading.alerts[:1]:
-            yield Clue("alerts", f"{each.sentence} The value has not changed, so the threshold may be wrong.")
+    """Doubt every cause if the values that the alerts watch have not changed."""
+    alerts = context.reading.alerts
+    if alerts and all(each.is_steady and each.fault == "unknown" for each in alerts):
+        yield Clue("alerts", f"{alerts[0].sentence} The value has not changed, so the threshold may be wrong.")
 
 
 @rule
 def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    reading = context.reading
+    """Doubt a cause that no alerting service is known to depend on."""
+    reading, graph = context.reading, context.reading.graph
+    if not affected_by(candidate, context).isdisjoint(reading.alerting):
+        return
     # If no service is slow or failing, a busy resource in one service cannot explain an alert for another.
-    is_unfelt = not reading.symptomatic and not candidate.lead_strength and candidate.service not in context.walk.states
-    placed = sorted(
-        s for s in reading.alerting if is_unfelt or s in reading.graph.callers or s in reading.graph.callees
+    is_harmless = not (reading.symptomatic or candidate.lead_strength or candidate.service in context.walk.states)
+    alerting = sorted(
+        name for name in reading.alerting if is_harmless or name in graph.callers or name in graph.callees
     )
-    if placed and reached_by(candidate, context).isdisjoint(reading.alerting):
-        what = (
-            f"The alert is for {listed(placed[:4])}, and no alerting service is known to depend on {candidate.service}."
-        )
-        certainty = 1.0 if is_unfelt and candidate.deviation else graph_certainty(reading)
-        # The lead to a defect has already been discounted for this.
-        yield Clue("topology", what, certainty * (SUPPORTING if context.defect_of(candidate) else 1.0))
+    if not alerting:
+        return
+    strength = 1.0 if is_harmless and candidate.deviation else graph_certainty(reading)
+    if context.defect_lead(candidate):
+        strength *= SUPPORTING  # the lead to a defect has already been discounted for this
+    names = listed(alerting[:MAX_LISTED_SERVICES])
+    what = f"The alert is for {names}, and no alerting service is known to depend on {candidate.service}."
+    yield Clue("topology", what, strength)
 
 
 @rule
 def too_small(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Doubt a dependency whose only problem is a rise in latency that is far smaller than the alerting service's."""
     reading, service = context.reading, candidate.service
-    fails = any(d.series.service == service and d.meaning.kind in ("errors", "availability") for d in reading.abnormal)
-    own = _added_ms(service, reading)
-    if own and not fails and not candidate.lead_strength and service not in reading.alerting:
-        added, alerting = max(((_added_ms(each, reading), each) for each in reading.alerting), default=(0.0, service))
-        if own < _MATTERS * added:
-            what = f"The latency of {service} rose by {amount(own, 'ms')}, too little to explain"
-            yield Clue(
-                "metrics", f"{what} the {amount(added, 'ms')} added in {alerting}.", 1.0 - own / (_MATTERS * added)
-            )
-
-
-def _added_ms(service: ServiceName, reading: IncidentReading) -> float:
-    slow = (d for d in reading.abnormal if d.series.service == service and d.meaning.kind == "latency")
-    return max(
-        (milliseconds(d.excursion.extreme - d.excursion.baseline, d.series.unit) or 0.0 for d in slow), default=0.0
+    kinds = {each.meaning.kind for each in reading.abnormal if each.series.service == service}
+    if kinds & {"errors", "availability"} or candidate.lead_strength or service in reading.alerting:
+        return
+    added_here_ms = _added_latency_ms(service, reading)
+    added_there_ms, slowest = max(
+        ((_added_latency_ms(name, reading), name) for name in reading.alerting), default=(0, "")
     )
+    needed_ms = _MIN_LATENCY_SHARE * added_there_ms
+    if added_here_ms and added_here_ms < needed_ms:
+        what = (
+            f"The latency of {service} rose by {amount(added_here_ms, 'ms')}, too little to explain the "
+            f"{amount(added_there_ms, 'ms')} added in {slowest}."
+        )
+        yield Clue("metrics", what, 1.0 - added_here_ms / needed_ms)
+
+
+def _added_latency_ms(service: ServiceName, reading: IncidentReading) -> float:
+    slow = [each for each in reading.abnormal if each.series.service == service and each.meaning.kind == "latency"]
+    rises = (milliseconds(each.excursion.extreme - each.excursion.baseline, each.series.unit) for each in slow)
+    return max((rise or 0.0 for rise in rises), default=0.0)

@@ -1,84 +1,115 @@
 """Rules about the deployments, commits and settings that took effect at a service."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
-from ...changes.releases.judging import RIVAL
+from ....domain.base import ServiceName
+from ...call_graph import CallGraph
+from ...changes.releases.judging import RIVAL, JudgedRelease
 from ...changes.review import Review
 from ...clues import SUPPORTING, Clue
 from ...words import sentence
-from ..candidates import Candidate
+from ..context import Candidate, CauseContext
 from ..lead_rules.releases import suspected_releases
+from ..registry import rule
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, traffic_factor
-from ..weighing import CauseContext, rule
 
-_EXPLAINS = 0.5
-"""The evidence score at which a release fully explains symptoms in other services."""
-_AT_ONCE_SECONDS = 180.0
-"""Errors that begin within this time of a change were probably caused by that change."""
+_FULL_RELEASE_SUPPORT = 0.5
+"""The support at which a release fully explains symptoms in other services."""
+_MAX_ERROR_DELAY_SECONDS = 180.0
+"""Errors that begin within this time of a change were probably caused by it. A rollout takes about this long."""
+_SHORT_REFERENCE_LENGTH = 12
+"""The number of characters of a commit's hash that are shown."""
 
 
 @rule
 def suspicious_change(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if context.reviews_of(candidate) and (review := context.blamed(candidate.service)):
-        yield _reviewed(review, review.strength)
+    """Support a cause whose service got a change that fits the problem."""
+    if review := _blamed_review(candidate, context):
+        yield _clue_of(review)
 
 
 @rule
 def harmless_change(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    for review in context.reviews_of(candidate):
-        if not review.blamed:
-            yield _reviewed(review, review.strength)
+    """Report the changes to the service that do not fit the problem."""
+    yield from (_clue_of(review) for review in _reviews(candidate, context) if not review.blamed)
 
 
 @rule
 def effect_of_change(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if context.reviews_of(candidate) and (review := context.blamed(candidate.service)):
-        told = sentence(candidate.deviation) if candidate.deviation is not None else ""
-        yield from (Clue(step.signal, step.text, at=step.onset) for step in review.chain if step.text != told)
+    """Cite the symptoms that the blamed change can cause."""
+    if review := _blamed_review(candidate, context):
+        already_cited = sentence(candidate.deviation) if candidate.deviation is not None else ""
+        yield from (Clue(step.signal, step.text, at=step.onset) for step in review.chain if step.text != already_cited)
 
 
 @rule
 def failure_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    service, reading, review = candidate.service, context.reading, context.blamed(candidate.service)
-    failed = [d.onset for d in reading.abnormal if d.series.service == service and d.meaning.kind == "errors"]
-    if not failed or review is None or traffic_factor(service, reading.deviations) > GROWN:
+    """Doubt an overload or a leak if requests have been failing since a change, because failing takes resources too."""
+    service, reading = candidate.service, context.reading
+    review = context.blamed_change(service)
+    onsets = [
+        each.onset for each in reading.abnormal if each.series.service == service and each.meaning.kind == "errors"
+    ]
+    if not onsets or review is None or traffic_factor(service, reading.deviations) > GROWN:
         return
-    # Failing also allocates memory. A leak is different: it grows first, and requests fail when it nears a limit.
-    allocates = (
-        candidate.fault == "memory_leak" and candidate.deviation is not None and candidate.deviation.capacity is None
-    )
-    is_effect = candidate.fault == "overload" or (allocates and min(failed) <= candidate.onset + SIMULTANEOUS_SECONDS)
-    if is_effect and -SIMULTANEOUS_SECONDS <= min(failed) - review.change.at.timestamp() <= _AT_ONCE_SECONDS:
+    delay_seconds = min(onsets) - review.change.at.timestamp()
+    follows_change = -SIMULTANEOUS_SECONDS <= delay_seconds <= _MAX_ERROR_DELAY_SECONDS
+    if follows_change and (candidate.fault == "overload" or _is_memory_of_failures(candidate, min(onsets))):
         what = f"Errors in {service} began right after it was changed, and its traffic did not grow."
         yield Clue("changes", f"{what} Failing requests use CPU and memory.")
 
 
 @rule
 def follows_bad_release(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Doubt the other causes if the metrics show a release to be bad."""
     suspected = {each.service: each for each in suspected_releases(context.reading)}
-    release = next((each for each in suspected.values() if each.is_blamed), None)
-    if release is None or context.defect_of(candidate):
+    blamed = next((each for each in suspected.values() if each.is_blamed), None)
+    if blamed is None or context.defect_lead(candidate):
         return
-    if candidate.fault == "bad_deploy" and (rival := suspected.get(candidate.service)):
-        share = (1.0 - rival.support / release.support) / (1.0 - RIVAL)
-    elif (
-        candidate.fault not in ("unknown", "slow_instance")
-        and max(candidate.strength, candidate.lead_strength) > SUPPORTING
-    ):
-        # A coincidence in time explains symptoms, but not a fault that has evidence of its own.
-        share = release.difference
-    else:
-        share = min(1.0, release.support / _EXPLAINS)
-    graph = context.reading.graph
-    entries = (release.service, *graph.dependents(release.service))
-    is_connected = candidate.service in entries or not set(entries).isdisjoint(graph.dependents(candidate.service))
-    if is_connected or not graph.callees:
-        yield Clue("changes", f"The release of {release.service} explains these symptoms better.", share)
+    if _share_callers(candidate.service, blamed.service, context.reading.graph):
+        what = f"The release of {blamed.service} explains these symptoms better."
+        yield Clue("changes", what, _share_explained_by(blamed, candidate, suspected))
 
 
-def _reviewed(review: Review, strength: float) -> Clue:
+def _reviews(candidate: Candidate, context: CauseContext) -> list[Review]:
+    """Return the reviews of the changes to a candidate's service. A defect's check identifies its change itself."""
+    if context.defect_lead(candidate):
+        return []
+    return [review for review in context.reviews if review.service == candidate.service]
+
+
+def _blamed_review(candidate: Candidate, context: CauseContext) -> Review | None:
+    return next((review for review in _reviews(candidate, context) if review.blamed), None)
+
+
+def _clue_of(review: Review) -> Clue:
     change = review.change
-    by = f" by {change.author}" if change.author else ""
-    name = change.reference if change.kind == "flag" else change.reference[:12]
-    what = f"{change.kind.capitalize()} {name}{by} at {change.at:%H:%M} UTC: {review.reason}"
-    return Clue("changes", what, strength, change.at.timestamp())
+    author = f" by {change.author}" if change.author else ""
+    name = change.reference if change.kind == "flag" else change.reference[:_SHORT_REFERENCE_LENGTH]
+    what = f"{change.kind.capitalize()} {name}{author} at {change.at:%H:%M} UTC: {review.reason}"
+    return Clue("changes", what, review.strength, change.at.timestamp())
+
+
+def _is_memory_of_failures(candidate: Candidate, errors_began: float) -> bool:
+    """Return whether memory grew with the errors. A leak grows first, and requests fail when it nears a limit."""
+    if candidate.fault != "memory_leak" or candidate.deviation is None or candidate.deviation.capacity is not None:
+        return False
+    return errors_began <= candidate.onset + SIMULTANEOUS_SECONDS
+
+
+def _share_callers(one: ServiceName, other: ServiceName, graph: CallGraph) -> bool:
+    """Return whether a request may pass through both services. Without any known call, it may."""
+    if not graph.callees:
+        return True
+    return not {one, *graph.dependents(one)}.isdisjoint({other, *graph.dependents(other)})
+
+
+def _share_explained_by(
+    blamed: JudgedRelease, candidate: Candidate, suspected: Mapping[ServiceName, JudgedRelease]
+) -> float:
+    if candidate.fault == "bad_deploy" and (rival := suspected.get(candidate.service)):
+        return (1.0 - rival.support / blamed.support) / (1.0 - RIVAL)
+    # A coincidence in time explains symptoms, but not a fault that has evidence of its own.
+    if candidate.fault not in ("unknown", "slow_instance") and candidate.fault_strength > SUPPORTING:
+        return blamed.difference
+    return min(1.0, blamed.support / _FULL_RELEASE_SUPPORT)

@@ -1,4 +1,4 @@
-"""Rules that use the facts about a service, and its place on the walk from the alerts."""
+"""Rules that use the observations about a service, and its place on the walk from the alerts."""
 
 from collections.abc import Iterator
 
@@ -7,127 +7,173 @@ from ....domain.findings import FaultKind
 from ....domain.telemetry import LAST_WORDS
 from ...clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
 from ...defects.finding import PROBABLE
-from ...observations import Observation, observation_kind
+from ...meaning.observation_kinds import observation_kind
+from ...observations import Observation
 from ...words import quoted
-from ..candidates import Candidate
-from ..reading import LONGEST_WAIT_SECONDS, IncidentReading
-from ..registry import shared_lead_rule
-from ..weighing import CauseContext, rule
+from ..context import Candidate, CauseContext
+from ..reading import MAX_ALERT_DELAY_SECONDS, IncidentReading
+from ..registry import rule, shared_lead_rule
+from ..requirements import has_evidence_for
 
-_MEASURED = ("slow", "failing", "busy", "demand")
-_SYMPTOMS = (*_MEASURED, "idle", "held", "error")
-_LEAD, _OF_LEAD = 0.25, 1.6
-_BESIDE_DEFECT, _DETAIL = 0.3, 0.025
-_OF_EFFECT = 0.6
-"""The weight of a fact that may be an effect, as evidence for a kind of fault."""
+_MEASURED_SYMPTOMS = frozenset(("slow", "failing", "busy", "demand"))
+"""The kinds of observation that only repeat what an alert about latency or errors says."""
+_SYMPTOMS = _MEASURED_SYMPTOMS | {"idle", "held", "error"}
+"""The kinds of observation that show that a component has a problem, but not which."""
+
+_MIN_LEAD_STRENGTH = 0.25
+"""The strength at which an observation is worth following up. Weaker ones are late, brief or routine."""
+_MIN_SPECIFIC_WEIGHT = 0.4
+"""The weight at which a kind of observation says what is wrong. The kinds below it are plain symptoms."""
+_EFFECT_DISCOUNT = 0.6
+"""The factor for an observation that may be an effect, as evidence for a kind of fault."""
+_DEFECT_DISCOUNT = 0.3
+"""The factor for observations if a defect probably explains the alerts. An object's state is more exact than they."""
+_CONCERN_SHARE = 0.8
+"""How much of its strength a stated fault counts as a concern, even while customers notice nothing."""
+_DETAIL_STRENGTH = 0.025
+"""The strength of a further observation. It is cited for the reader, and has been counted with the main one."""
+_MAX_DETAILS = 2
+_CONVINCING_STRENGTH = 0.7
+"""The strength at which an observation about a dependency counts in full against its callers."""
+_SPECIFIC_LEAD_STRENGTH = 1.6
+"""The strength against a bare symptom if there is a specific lead. It outweighs the symptom and the alert together."""
+_MAX_LAST_WORDS_LENGTH = 320
+_MAX_STATUS_LENGTH = 160
 
 
 @shared_lead_rule
 def stated_fault(reading: IncidentReading) -> Iterator[Lead]:
-    """Suggest, for each component, the kind of fault that its clearest fact states."""
-    for fact in {each.about: each for each in reversed(reading.observations) if each.kind != "demand"}.values():
-        if fact.strength >= 0.25 and observation_kind(fact.kind).weight >= 0.4 and not fact.is_vague:
-            allowed = [
-                kind for kind in observation_kind(fact.kind).faults if reading.has_evidence_for(fact.about, kind)
-            ]
-            fault: FaultKind = allowed[0] if allowed else "unknown"
-            if fault != "unknown" or not (fact.is_effect or fact.kind == "down"):
-                strength = min(1.0, fact.strength) * (_OF_EFFECT if fact.is_effect else 1.0)
-                strength *= _BESIDE_DEFECT if _has_defect(reading) else 1.0
-                yield Lead(
-                    fact.about,
-                    fault,
-                    fact.since,
-                    (_clue(fact, strength), *_status_pages(fact, reading)),
-                    0.8 * strength,
-                )
+    """Suggest, for each component, the kind of fault that its strongest observation states."""
+    strongest = {each.about: each for each in reversed(reading.observations) if each.kind != "demand"}
+    for observation in strongest.values():
+        fault = _fault_stated_by(observation, reading)
+        if fault is None:
+            continue
+        strength = min(1.0, observation.strength) * (_EFFECT_DISCOUNT if observation.is_effect else 1.0)
+        if _has_probable_defect(reading):
+            strength *= _DEFECT_DISCOUNT
+        clues = (_clue_of(observation, strength), *_status_pages(observation, reading))
+        yield Lead(observation.about, fault, observation.since, clues, _CONCERN_SHARE * strength)
 
 
 @rule
 def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    state = context.walk.states.get(candidate.service)
-    if state and state.strength >= SLIGHT and not context.defect_of(candidate):
-        first = state.observations[0]
-        # The fact is quoted here unless the lead for this kind of fault quotes it.
-        is_quoted = any(lead.rule == "stated_fault" for lead in context.leads.to(candidate.service, candidate.fault))
-        what = (
-            f"No fault that was seen in a dependency explains this: {first.claim}."
-            if is_quoted
-            else _clue(first, 1.0).what
-        )
-        news = _news(candidate.service, context)
-        yield Clue(first.signal, what, state.strength * news, first.since)
-        yield from (_clue(each, _DETAIL * news) for each in state.observations[1:3] if each.strength > SLIGHT)
+    """Support a cause in a component whose observations no dependency explains."""
+    service = candidate.service
+    strength = context.walk.strengths.get(service, 0.0)
+    if strength < SLIGHT or context.defect_lead(candidate):
+        return
+    main, *others = context.walk.states[service].observations
+    discount = _overlap_discount(service, context)
+    if any(lead.rule == "stated_fault" for lead in context.leads.to(service, candidate.fault)):
+        # The lead has quoted the observation already.
+        what = f"No fault that was seen in a dependency explains this: {main.claim}."
+        yield Clue(main.signal, what, strength * discount, main.since)
+    else:
+        yield _clue_of(main, strength * discount)
+    yield from (_clue_of(each, _DETAIL_STRENGTH * discount) for each in others[:_MAX_DETAILS] if each.strength > SLIGHT)
 
 
 @rule
 def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    share, by = context.walk.waits_for(candidate.service)
-    if by and not context.defect_of(candidate) and not context.release_of(candidate):
-        # The rule about abnormal metrics in dependencies has counted part of this.
-        share = max(0.0, share - context.explained[candidate][0]) * min(1.0, context.walk.states[by].clearest / 0.7)
-        yield Clue(
-            "topology",
-            f"The problem in {candidate.service} may be an effect of the one in {by}.",
-            share * _news(by, context),
-        )
+    """Doubt a cause in a component whose problem an observation about a dependency explains."""
+    share, dependency = context.walk.waits_for(candidate.service)
+    if dependency is None or context.defect_lead(candidate) or context.release_of(candidate):
+        return
+    # The rule `explained_by_dependency` has counted a part of this.
+    uncounted_share = max(0.0, share - context.explained[candidate].share)
+    strongest = max(each.strength for each in context.walk.states[dependency].observations)
+    strength = uncounted_share * min(1.0, strongest / _CONVINCING_STRENGTH) * _overlap_discount(dependency, context)
+    yield Clue("topology", f"The problem in {candidate.service} may be an effect of the one in {dependency}.", strength)
 
 
 @rule
 def clearer_fault(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    is_open = context.reading.components.is_discovered and not context.is_end(candidate.service)
-    if not is_open or context.defect_of(candidate) or context.blamed(candidate.service):
+    """Doubt a cause without a clear fault of its own, if another component has one or offers a more specific lead."""
+    service = candidate.service
+    if not context.reading.components.is_discovered:
         return
-    ends = [each.observations[0] for each in context.walk.states.values() if each.is_end and each.is_linked]
-    # Latency and errors only repeat the alert, so anything else that was observed is a better lead.
-    leads = [each for each in context.reading.observations if each.kind not in _MEASURED and each.strength >= _LEAD]
-    if ends:
-        yield Clue("topology", f"A clearer fault explains the alert: {ends[0].claim}.")
-    elif leads and not candidate.lead_strength and all(each.about != candidate.service for each in leads):
-        yield Clue("topology", f"There is a more specific lead: {leads[0].claim}.", _OF_LEAD)
+    if context.walk.ends_at(service) or context.defect_lead(candidate) or context.blamed_change(service):
+        return
+    if ends := context.walk.ends:
+        yield Clue("topology", f"A clearer fault explains the alert: {ends[0].main.claim}.")
+        return
+    specific = [each for each in context.reading.observations if _is_specific_lead(each)]
+    if specific and not candidate.lead_strength and all(each.about != service for each in specific):
+        yield Clue("topology", f"There is a more specific lead: {specific[0].claim}.", _SPECIFIC_LEAD_STRENGTH)
 
 
 @rule
 def last_words(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    seen = context.reading.telemetry
-    own = (record for record in reversed(seen.logs) if record.service == candidate.service)
-    for record, who in [(each, value) for each in own for name, value in each.attributes if name == LAST_WORDS][:1]:
-        if (seen.onset_hint - record.at).total_seconds() <= LONGEST_WAIT_SECONDS:
-            yield Clue("logs", f"The last output of {who} was {quoted(record.message, 320)}.", at=record.at.timestamp())
+    """Cite the last output of a process of the service that ended shortly before the alert."""
+    telemetry = context.reading.telemetry
+    for record in reversed(telemetry.logs):
+        process = dict(record.attributes).get(LAST_WORDS) if record.service == candidate.service else None
+        if process is None:
+            continue
+        if (telemetry.onset_hint - record.at).total_seconds() <= MAX_ALERT_DELAY_SECONDS:
+            what = f"The last output of {process} was {quoted(record.message, _MAX_LAST_WORDS_LENGTH)}."
+            yield Clue("logs", what, at=record.at.timestamp())
+        return
 
 
-def _news(service: ServiceName, context: CauseContext) -> float:
-    """Return how much a service's facts add to what more exact methods show, in [0, 1].
+def _fault_stated_by(observation: Observation, reading: IncidentReading) -> FaultKind | None:
+    """Return the kind of fault that an observation states, `unknown` if its fault has no kind, or None."""
+    kind = observation_kind(observation.kind)
+    if observation.is_vague or observation.strength < _MIN_LEAD_STRENGTH or kind.weight < _MIN_SPECIFIC_WEIGHT:
+        return None
+    for fault in kind.faults:
+        if has_evidence_for(fault, observation.about, reading):
+            return fault
+    # A component that seems to be down, although nobody misses it, has no fault.
+    return None if observation.is_effect or observation.kind == "down" else "unknown"
 
-    A cluster's state can prove a defect. The search for the origin of latency and errors needs a complete graph, and
-    the same measurements at each hop.
+
+def _is_specific_lead(observation: Observation) -> bool:
+    return observation.kind not in _MEASURED_SYMPTOMS and observation.strength >= _MIN_LEAD_STRENGTH
+
+
+def _overlap_discount(service: ServiceName, context: CauseContext) -> float:
+    """Return how much a service's observations add to what more exact methods show, in [0, 1].
+
+    The state of a cluster or an AWS account can prove a defect, and the search for the origin of latency and errors
+    reads the same metrics as the observations of symptoms do.
     """
-    if _has_defect(context.reading):
-        return _BESIDE_DEFECT
-    facts = context.walk.states[service].observations
-    # A timeout that names no dependency says no more than a symptom does.
-    telling = (each for each in facts if each.kind not in _SYMPTOMS and (each.is_placed or not each.is_effect))
-    if context.reading.components.is_discovered or any(telling):
+    if _has_probable_defect(context.reading):
+        return _DEFECT_DISCOUNT
+    observations = context.walk.states[service].observations
+    if context.reading.components.is_discovered or not all(map(_is_symptom, observations)):
         return 1.0
-    is_seen_by_callers = any(
-        each.source != service or (each.signal == "logs" and each.kind != "error") for each in facts
+    has_other_source = any(
+        each.source != service or (each.signal == "logs" and each.kind != "error") for each in observations
     )
-    return SUPPORTING if is_seen_by_callers and service not in context.origin else 0.0
+    return SUPPORTING if has_other_source and service not in context.origin else 0.0
 
 
-def _has_defect(reading: IncidentReading) -> bool:
-    return any(cause.explains_alert is not False and cause.finding.certainty >= PROBABLE for cause in reading.defects)
+def _is_symptom(observation: Observation) -> bool:
+    """Return whether an observation shows only that there is a problem, as a timeout that names no dependency does."""
+    return observation.kind in _SYMPTOMS or (observation.is_effect and not observation.is_placed)
 
 
-def _status_pages(fact: Observation, reading: IncidentReading) -> Iterator[Clue]:
-    """Cite the status page of a provider that a fact names."""
-    for each in reading.telemetry.providers if fact.kind in ("provider", "rate_limited") else ():
-        names = (each.provider, *(endpoint.split("/")[0] for endpoint in each.endpoints))
-        if any(name.lower() in fact.what.lower() for name in names):
-            what = f"The status page of {each.provider} has reported a problem since {each.started_at:%H:%M} UTC"
-            yield Clue("changes", f"{what}: {quoted(each.summary, 160)}.", STRONG, each.started_at.timestamp())
+def _has_probable_defect(reading: IncidentReading) -> bool:
+    return any(each.explains_alert is not False and each.finding.certainty >= PROBABLE for each in reading.defects)
 
 
-def _clue(fact: Observation, strength: float) -> Clue:
-    what = fact.what[0].upper() + fact.what[1:] if fact.what.startswith("the ") else fact.what
-    return Clue(fact.signal, f"{what}.", strength, fact.since)
+def _status_pages(observation: Observation, reading: IncidentReading) -> Iterator[Clue]:
+    """Cite the status page of a provider that an observation names."""
+    if observation.kind not in ("provider", "rate_limited"):
+        return
+    for outage in reading.telemetry.providers:
+        names = (outage.provider, *(endpoint.split("/")[0] for endpoint in outage.endpoints))
+        if any(name.lower() in observation.what.lower() for name in names):
+            what = (
+                f"The status page of {outage.provider} has reported a problem since {outage.started_at:%H:%M} UTC: "
+                f"{quoted(outage.summary, _MAX_STATUS_LENGTH)}."
+            )
+            yield Clue("changes", what, STRONG, outage.started_at.timestamp())
+
+
+def _clue_of(observation: Observation, strength: float) -> Clue:
+    # The name of a service or a metric keeps its case.
+    what = f"T{observation.what[1:]}" if observation.what.startswith("the ") else observation.what
+    return Clue(observation.signal, f"{what}.", strength, observation.since)

@@ -7,131 +7,159 @@ from ....domain.findings import FaultKind
 from ....domain.texts.fault_texts import cause_phrase
 from ...clues import Clue, Lead
 from ...words import multiple, sentence
-from ..candidates import Candidate, is_retried
+from ..context import Candidate, CauseContext
+from ..explaining_away import is_retried
+from ..registry import rule
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, SURGE, is_symptom, jumped, traffic_factor
-from ..weighing import CauseContext, rule
 
-_VAGUE: frozenset[FaultKind] = frozenset(("unknown", "queue_backlog", "slow_instance", "service_down"))
+_DESCRIPTIVE_FAULTS: frozenset[FaultKind] = frozenset(("unknown", "queue_backlog", "slow_instance", "service_down"))
 """The kinds of fault that describe how a service fails rather than why. They cannot explain its other faults."""
+_CLEAR_LEAD_STRENGTH = 0.5
+"""The strength above which a lead can overrule another kind of fault in the same service."""
+_CLEARLY_STATED_STRENGTH = 0.6
+"""The strength above which an observation overrules other faults, even if it only describes how the service fails."""
+_CLEAR_LEAK_STRENGTH = 0.5
+"""The strength at which growing memory fully explains CPU use. Garbage collection is busy well before the limit."""
 
 
 @rule
 def exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if candidate.deviation is not None and candidate.strength > 0:
-        yield Clue("metrics", sentence(candidate.deviation), candidate.strength, candidate.deviation.onset)
+    """Support a cause whose resource is being used up."""
+    if candidate.deviation is not None and candidate.resource_strength > 0:
+        yield Clue("metrics", sentence(candidate.deviation), candidate.resource_strength, candidate.deviation.onset)
 
 
 @rule
 def own_symptom(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if candidate.deviation is not None and candidate.strength == 0:
+    """Support a cause in a service whose latency or errors rose."""
+    if candidate.deviation is not None and candidate.resource_strength == 0:
         yield Clue("metrics", sentence(candidate.deviation), candidate.deviation.score, candidate.deviation.onset)
 
 
 @rule
 def inside_and_interface(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    felt = [d for d in context.reading.abnormal if d.series.service == candidate.service and is_symptom(d)]
-    if felt and candidate.strength > 0 and candidate.deviation not in felt:
-        yield Clue(
-            "metrics",
-            f"Requests to this service are also affected. {sentence(felt[0])}",
-            candidate.strength * felt[0].score,
-            felt[0].onset,
-        )
+    """Support an exhausted resource further if the service's requests suffer too."""
+    symptoms = [
+        each for each in context.reading.abnormal if each.series.service == candidate.service and is_symptom(each)
+    ]
+    if symptoms and candidate.resource_strength > 0 and candidate.deviation not in symptoms:
+        worst = symptoms[0]
+        what = f"Requests to this service are also affected. {sentence(worst)}"
+        yield Clue("metrics", what, candidate.resource_strength * worst.score, worst.onset)
 
 
 @rule
 def no_exhausted_resource(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    inside = any(c.service == candidate.service and (c.strength or c.lead_strength) for c in context.observed)
-    if candidate.deviation is not None and not inside:
-        if context.reading.has_resource_metrics(candidate.service):
-            yield Clue("metrics", f"No measured resource of {candidate.service} is near its limit.")
-        else:
-            yield Clue("metrics", f"There are no metrics of the CPU, memory or other resources of {candidate.service}.")
+    """Doubt a cause in a service that only has symptoms."""
+    service = candidate.service
+    if candidate.deviation is None or context.has_fault(service):
+        return
+    if context.reading.has_resource_metrics(service):
+        yield Clue("metrics", f"No measured resource of {service} is near its limit.")
+    else:
+        yield Clue("metrics", f"There are no metrics of the CPU, memory or other resources of {service}.")
 
 
 @rule
 def false_gauge(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    fills = candidate.fault in ("memory_leak", "disk_full") and candidate.strength > 0
-    if fills and candidate.deviation is not None and not context.reading.symptomatic and jumped(candidate.deviation):
-        yield Clue(
-            "metrics", f"The metric jumped suddenly, but the latency and errors of {candidate.service} are normal."
-        )
+    """Doubt a leak or a full disk if its gauge jumped and no request suffers. Such resources fill up gradually."""
+    fills_up = candidate.fault in ("memory_leak", "disk_full") and candidate.resource_strength > 0
+    if fills_up and candidate.deviation is not None and not context.reading.symptomatic and jumped(candidate.deviation):
+        what = f"The metric jumped suddenly, but the latency and errors of {candidate.service} are normal."
+        yield Clue("metrics", what)
 
 
 @rule
 def outlying_metric(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Support a cause in a service with an unusual value, if nothing clearer was found."""
     if clue := context.outliers.get(candidate.service):
         yield clue
 
 
 @rule
 def more_requests(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if (
-        candidate.fault == "overload"
-        and (grown := traffic_factor(candidate.service, context.reading.deviations)) > GROWN
-    ):
-        yield Clue("metrics", f"Requests to {candidate.service} grew to {multiple(grown)} times the usual rate.")
+    """Support an overload if the service's traffic grew."""
+    growth = traffic_factor(candidate.service, context.reading.deviations)
+    if candidate.fault == "overload" and growth > GROWN:
+        yield Clue("metrics", f"Requests to {candidate.service} grew to {multiple(growth)} times the usual rate.")
 
 
 @rule
 def retried_requests(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Doubt an overload if the traffic grew only after the symptoms began."""
     service = candidate.service
-    if (
-        candidate.fault == "overload"
-        and service not in context.load_sources
-        and is_retried(service, context.reading.deviations)
-    ):
+    if candidate.fault == "overload" and service not in context.load_sources and is_retried(service, context.reading):
         yield Clue("metrics", f"Requests to {service} grew only after it became slow, so they are retries.")
 
 
 @rule
 def memory_burns_cpu(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Doubt an overload without a surge of traffic if the service's memory grew first."""
     service = candidate.service
-    if candidate.fault == "overload" and traffic_factor(service, context.reading.deviations) < SURGE:
-        for hog in (c for c in context.observed if (c.service, c.fault) == (service, "memory_leak") and c.strength):
-            if hog.onset <= candidate.onset + SIMULTANEOUS_SECONDS:
-                what = f"Memory usage in {service} grew without a traffic spike, and a leak also uses CPU."
-                yield Clue("metrics", what, min(1.0, 2.0 * hog.strength))
+    if candidate.fault != "overload" or traffic_factor(service, context.reading.deviations) >= SURGE:
+        return
+    for leak in context.observed_at(service):
+        if (
+            leak.fault == "memory_leak"
+            and leak.resource_strength
+            and leak.onset <= candidate.onset + SIMULTANEOUS_SECONDS
+        ):
+            what = f"Memory usage in {service} grew without a traffic spike, and a leak also uses CPU."
+            yield Clue("metrics", what, min(1.0, leak.resource_strength / _CLEAR_LEAK_STRENGTH))
 
 
 @rule
 def requests_pile_up(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if candidate.fault in ("connection_pool_exhaustion", "overload"):
-        for slowed in (c for c in context.observed if (c.service, c.fault) == (candidate.service, "node_failure")):
-            if slowed.onset <= candidate.onset + SIMULTANEOUS_SECONDS / 2:
-                yield Clue("metrics", f"{slowed.service} became slower, so requests are piling up.", slowed.strength)
+    """Doubt a full pool or an overload if the service's machine became slower first."""
+    if candidate.fault not in ("connection_pool_exhaustion", "overload"):
+        return
+    for other in context.observed_at(candidate.service):
+        if other.fault == "node_failure" and other.onset <= candidate.onset + SIMULTANEOUS_SECONDS / 2:
+            yield Clue("metrics", f"{other.service} became slower, so requests are piling up.", other.resource_strength)
 
 
 @rule
 def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    own = context.defect_of(candidate) or context.leads.at(candidate.service, candidate.fault)
-    leads = [lead for lead in context.leads.leads if lead.service == candidate.service]
-    # What the cluster itself shows is not vague, and is overruled only by another defect.
-    shown = [lead for lead in leads if lead.defect and (lead.strength > 0.5 or lead is own)]
-    others = shown or [
-        lead for lead in leads if lead.fault not in _VAGUE or (lead.rule == "stated_fault" and lead.support > 0.6)
-    ]
-    best = max(others, key=_standing, default=None)
-    if best is None or best.strength <= 0.5 or (best.fault == candidate.fault and not best.defect):
+    """Doubt a cause if a clear lead gives another kind of fault for the same service."""
+    own_lead = context.defect_lead(candidate) or context.leads.at(candidate.service, candidate.fault)
+    best = max(_leads_with_reason(candidate, own_lead, context), key=_precedence, default=None)
+    if best is None or best.strength <= _CLEAR_LEAD_STRENGTH or (best.fault == candidate.fault and not best.defect):
         return
-    if (
-        own is None
-        or _standing(own) < _standing(best)
-        or (own is not best and not own.defect and (own.fault in _VAGUE or best.defect))
-    ):
-        yield Clue(
-            "metrics",
-            f"These symptoms are better explained by {cause_phrase(best.fault, best.service)}.",
-            best.strength,
-        )
+    if own_lead is None or _overrules(best, own_lead):
+        what = f"These symptoms are better explained by {cause_phrase(best.fault, best.service)}."
+        yield Clue("metrics", what, best.strength)
 
 
 @rule
 def ends_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Doubt a cause if the problem is of a kind that passes, such as a short burst of traffic."""
     if passing := context.passing_at(candidate.service):
         yield Clue(passing.clue.signal, passing.clue.what, -math.log(1.0 - passing.probability))
 
 
-def _standing(lead: Lead) -> tuple[bool, float]:
+def _leads_with_reason(candidate: Candidate, own_lead: Lead | None, context: CauseContext) -> list[Lead]:
+    """Return the leads that say why the candidate's service fails. Only another defect can overrule a defect."""
+    leads = [lead for lead in context.leads.leads if lead.service == candidate.service]
+    if defects := [
+        lead for lead in leads if lead.defect and (lead.strength > _CLEAR_LEAD_STRENGTH or lead is own_lead)
+    ]:
+        return defects
+    return [lead for lead in leads if lead.fault not in _DESCRIPTIVE_FAULTS or _is_clearly_stated(lead)]
+
+
+def _is_clearly_stated(lead: Lead) -> bool:
+    return lead.rule == "stated_fault" and lead.support > _CLEARLY_STATED_STRENGTH
+
+
+def _overrules(best: Lead, other: Lead) -> bool:
+    if _precedence(other) < _precedence(best):
+        return True
+    if other is best or other.defect:
+        return False
+    return other.fault in _DESCRIPTIVE_FAULTS or best.defect is not None
+
+
+def _precedence(lead: Lead) -> tuple[bool, float]:
     """Order leads by their support. A clear observation comes before any alert."""
-    return lead.support > 0.5 and any(clue.signal != "alerts" for clue in lead.clues), lead.support
+    is_observed = any(clue.signal != "alerts" for clue in lead.clues)
+    return is_observed and lead.support > _CLEAR_LEAD_STRENGTH, lead.support

@@ -2,65 +2,86 @@
 
 from collections.abc import Iterator
 
+from ....domain.base import ServiceName
 from ...clues import SLIGHT, Clue
-from ..candidates import Candidate
-from ..weighing import CauseContext, rule
-from .topology import unless_queued
+from ..context import Candidate, CauseContext
+from ..registry import rule
+from .topology import share_not_queued
 
-_MUCH, _LITTLE = 0.3, 0.1
-"""Two thresholds for a service's share of the added latency.
-
-A service is suspected above `_MUCH`, and is ruled out below `_LITTLE`.
-"""
-_PARTIAL = 0.5
-"""The weight of a changed request path if some logs or traces are missing."""
+_MIN_SUSPECT_LATENCY_SHARE = 0.3
+"""The share of the added latency at which a service is suspected. A slow link splits its delay between two services."""
+_MAX_INNOCENT_LATENCY_SHARE = 0.1
+"""Below this share of the added latency, a service's part is within the noise of a sample of traces."""
+_STALL_BONUS = 0.5
+"""The strength that stalled requests add. A stall is far rarer by chance than a higher mean."""
+_PARTIAL_DATA_DISCOUNT = 0.5
+"""The factor for a changed request path if the telemetry was read only in part, so that steps seem to be missing."""
+_MIN_FIRST_ERROR_SHARE = 0.5
+"""A service is suspected if most failed requests have their first error there."""
+_NO_FIRST_ERROR_STRENGTH = -0.5
+"""The strength if no failed request has its first error in a service. It is small, since a fault may be silent."""
 
 
 @rule
 def added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if (share := min(1.0, context.requests.added.get(candidate.service, 0.0))) >= _MUCH:
-        yield unless_queued(_added(candidate, context, share * _news(candidate, context)), True, candidate, context)
+    """Support a cause in a service where much of the added latency arises."""
+    service = candidate.service
+    share = _latency_share(service, context)
+    if share >= _MIN_SUSPECT_LATENCY_SHARE:
+        strength = share * _overlap_discount(service, context) * share_not_queued([service], context)
+        yield _latency_clue(service, strength, context)
 
 
 @rule
 def no_added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Doubt a cause in a traced service where little of the added latency arises."""
     service, requests = candidate.service, context.requests
-    # A failing cache answers quickly: the time is lost in the stores behind it. So does a service that skips its work.
-    quick = candidate.fault == "cache_failure" or service in requests.diverted
-    if service in requests.traced and requests.added.get(service, 0.0) < _LITTLE and not quick:
-        yield unless_queued(_added(candidate, context, 1.0), False, candidate, context)
+    # A failing cache answers quickly, and so does a service that skips its work.
+    if candidate.fault == "cache_failure" or service in requests.diverted:
+        return
+    if service in requests.traced and _latency_share(service, context) < _MAX_INNOCENT_LATENCY_SHARE:
+        yield _latency_clue(service, _share_not_queued_in_callers(service, context), context)
 
 
 @rule
 def changed_path(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    if found := context.requests.diverted.get(candidate.service):
-        # In telemetry that was read only in part, steps seem to be missing.
-        whole = not any(gap.signal == found.signal for gap in context.reading.telemetry.gaps)
-        yield Clue(
-            found.signal, found.sentence, found.strength * _news(candidate, context) * (1.0 if whole else _PARTIAL)
-        )
+    """Support a cause in a service where requests have begun to skip a step."""
+    if diversion := context.requests.diverted.get(candidate.service):
+        strength = diversion.strength * _overlap_discount(candidate.service, context)
+        if any(gap.signal == diversion.signal for gap in context.reading.telemetry.gaps):
+            strength *= _PARTIAL_DATA_DISCOUNT
+        yield Clue(diversion.signal, diversion.sentence, strength)
 
 
 @rule
 def first_error(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    share = context.requests.failing.get(candidate.service, 0.0)
-    if share >= 0.5 or (context.requests.failing and not share and candidate.fault != "cache_failure"):
-        what = f"{share:.0%} of the failed requests had their first error in {candidate.service}."
-        yield unless_queued(Clue("traces", what, 1.0 if share else -0.5), bool(share), candidate, context)
+    """Support a cause where most failed requests have their first error, and doubt one where none has."""
+    service, failing = candidate.service, context.requests.failing
+    share = failing.get(service, 0.0)
+    what = f"{share:.0%} of the failed requests had their first error in {service}."
+    if share >= _MIN_FIRST_ERROR_SHARE:
+        yield Clue("traces", what, share_not_queued([service], context))
+    elif failing and not share and candidate.fault != "cache_failure":
+        yield Clue("traces", what, _NO_FIRST_ERROR_STRENGTH * _share_not_queued_in_callers(service, context))
 
 
-def _added(candidate: Candidate, context: CauseContext, strength: float) -> Clue:
-    requests, service = context.requests, candidate.service
-    share = min(1.0, requests.added.get(service, 0.0))
+def _latency_share(service: ServiceName, context: CauseContext) -> float:
+    return min(1.0, context.requests.added.get(service, 0.0))
+
+
+def _latency_clue(service: ServiceName, strength: float, context: CauseContext) -> Clue:
+    requests, share = context.requests, _latency_share(service, context)
     part = f"{share:.0%}" if round(share, 2) else "None"
+    slowdown = requests.slower + _STALL_BONUS * requests.stalled if requests.slower else 0.0
     what = f"{part} of the added latency comes from {service} or the network path to it."
-    # A stall is far rarer by chance than a higher mean.
-    return Clue("traces", what, strength * (requests.slower + requests.stalled / 2) * bool(requests.slower))
+    return Clue("traces", what, strength * slowdown)
 
 
-def _news(candidate: Candidate, context: CauseContext) -> float:
-    """Return the weight of the evidence that traces provide about a service.
+def _share_not_queued_in_callers(service: ServiceName, context: CauseContext) -> float:
+    return share_not_queued(context.reading.graph.callers.get(service, ()), context)
 
-    The weight is low if the service has exhausted a resource, because its requests are then slow in any case.
-    """
-    return max(SLIGHT, 1.0 - max(c.strength for c in context.candidates if c.service == candidate.service))
+
+def _overlap_discount(service: ServiceName, context: CauseContext) -> float:
+    """Return the factor for evidence from traces. It is low if an exhausted resource makes requests slow anyway."""
+    resource_strength = max(each.resource_strength for each in context.candidates if each.service == service)
+    return max(SLIGHT, 1.0 - resource_strength)

@@ -1,0 +1,43 @@
+"""Keeps a reported cause steady while an incident goes on. The passing of time alone must not withdraw it."""
+
+from ..domain.findings import Diagnosis, Hypothesis
+
+_MIN_NEW_EVIDENCE_WEIGHT = 2.0
+"""The weight at which new evidence may replace a cause. Such evidence makes a rival about seven times as likely."""
+
+
+def keeps_earlier_cause(earlier: Diagnosis, current: Diagnosis) -> bool:
+    """Return whether an earlier cause is kept in place of a different result, because no new evidence points elsewhere.
+
+    A defect is not kept, because the cluster or the AWS account shows whether it still exists.
+    """
+    cause = earlier.cause
+    if cause is None or cause.defect is not None:
+        return False
+    if current.cause is not None and _is_same(current.cause, cause) and current.cause.change == cause.change:
+        return False
+    if current.cause is None and current.hypotheses and _still_points_to(current.hypotheses[0], cause):
+        return True
+    is_still_suspected = any(_is_same(each, cause) for each in current.hypotheses)
+    rivals = current.hypotheses[:1] if is_still_suspected else current.hypotheses
+    return _strong_evidence(rivals) <= _strong_evidence(earlier.hypotheses)
+
+
+def _is_same(one: Hypothesis, other: Hypothesis) -> bool:
+    return one.service == other.service and one.fault == other.fault
+
+
+def _still_points_to(lead: Hypothesis, cause: Hypothesis) -> bool:
+    """Return whether strong evidence still points to the service or to the kind of fault of a cause."""
+    is_similar = lead.service == cause.service or lead.fault == cause.fault != "unknown"
+    return is_similar and bool(_strong_evidence((lead,)))
+
+
+def _strong_evidence(hypotheses: tuple[Hypothesis, ...]) -> set[tuple[str, str, str]]:
+    """Return the service, the kind of fault and the rule of each piece of strong evidence."""
+    return {
+        (hypothesis.service, hypothesis.fault, evidence.rule)
+        for hypothesis in hypotheses
+        for evidence in hypothesis.evidence
+        if evidence.weight >= _MIN_NEW_EVIDENCE_WEIGHT
+    }

@@ -1,0 +1,50 @@
+"""Estimates the probability that a plan fixes a cause. The values are judgements, and only their order is firm."""
+
+from ..actions.catalogue import load_catalogue
+from ..domain.findings import Hypothesis
+from ..domain.plan import Action, Plan
+from .cures import cures
+
+_REMOVES_CAUSE = 0.95
+"""The action removes the very defect or change that was found."""
+_FITS_FAULT = 0.9
+"""The action is meant for this kind of fault."""
+_LEAVES_CHANGE = 0.8
+"""The action is meant for this kind of fault, but the change that caused the fault stays in place."""
+_BUYS_TIME = 0.6
+"""The action only delays the failure, as more memory does for a leak, or more capacity for an attack."""
+_UNDOES_OTHER_CHANGE = 0.1
+"""The action rolls back a change that is not the suspected one."""
+
+
+def fix_chance(plan: Plan, hypothesis: Hypothesis) -> float:
+    """Return the probability that the plan's action fixes the problem, assuming that the hypothesis is true."""
+    action = plan.action
+    if action is None:
+        return 0.0
+    if hypothesis.defect is not None:
+        return _REMOVES_CAUSE if cures(plan, hypothesis.defect) else 0.0
+    if action.target == hypothesis.service:
+        return _chance_at_faulty_service(action, hypothesis)
+    # Hostile requests can be blocked wherever they pass.
+    blocks_attack = action.name == "block_sources" and plan.addresses == hypothesis.fault
+    return _FITS_FAULT if blocks_attack and _is_meant_for(action, hypothesis) else 0.0
+
+
+def _chance_at_faulty_service(action: Action, hypothesis: Hypothesis) -> float:
+    if action.name == "raise_memory" and hypothesis.fault == "memory_leak":
+        return _BUYS_TIME
+    is_rollback = action.name == "rollback"
+    if is_rollback and hypothesis.change is not None and action.arguments.get("reference") == hypothesis.change:
+        return _REMOVES_CAUSE
+    if not _is_meant_for(action, hypothesis):
+        return 0.0
+    if is_rollback:
+        return _UNDOES_OTHER_CHANGE
+    if hypothesis.fault == "attack_traffic" and action.name != "block_sources":
+        return _BUYS_TIME
+    return _FITS_FAULT if hypothesis.change is None else _LEAVES_CHANGE
+
+
+def _is_meant_for(action: Action, hypothesis: Hypothesis) -> bool:
+    return hypothesis.fault in load_catalogue()[action.name].addresses

@@ -1,0 +1,70 @@
+"""Reviews each recent change as a possible cause of the problems of the top suspects."""
+
+from dataclasses import replace
+
+from ...domain.base import ServiceName
+from ...domain.findings import FaultKind
+from ..changes.review import Review, review_changes
+from ..changes.suspicion import Trouble, text_said
+from ..clues import Lead
+from ..meaning.symptoms import Symptom
+from ..weights import prior_weights
+from .context import CauseContext
+from .evidence import judge_candidates
+from .registry import FOR_ALL_AGENTS
+from .resources import SIMULTANEOUS_SECONDS
+
+_MAX_REVIEWED_SERVICES = 8
+"""The number of top suspects whose changes are reviewed. Each review reads every diff, which takes time."""
+_FAULTS_WITHOUT_CHANGE: frozenset[FaultKind] = frozenset(
+    ("dependency_failure", "certificate_expiry", "node_failure", "clock_skew", "bad_data", "quota_exhaustion")
+)
+"""The kinds of fault that happen to a service although nobody changed it."""
+
+
+def with_change_reviews(context: CauseContext) -> CauseContext:
+    """Return the context with its `reviews`. The top suspects are chosen without using changes as evidence."""
+    reading, telemetry = context.reading, context.reading.telemetry
+    if not telemetry.changes:
+        return context
+    new_text, usual_text = text_said(telemetry, reading.onset - SIMULTANEOUS_SECONDS)
+    other_cause_strength = max((lead.strength for lead in context.leads.leads if _needs_no_change(lead)), default=0.0)
+    symptoms = (*reading.symptoms, *_outages(context))
+    reviews: list[Review] = []
+    for service in _top_suspects(context):
+        trouble = Trouble(
+            symptoms,
+            service,
+            reading.graph,
+            new_text,
+            usual_text,
+            other_cause_strength,
+            min(each.onset for each in context.candidates if each.service == service),
+            telemetry.window.end.timestamp(),
+            reading.releases,
+            reading.first_alerted,
+        )
+        reviews += review_changes(telemetry, trouble, reading.names)
+    return replace(context, reviews=tuple(reviews))
+
+
+def _top_suspects(context: CauseContext) -> list[ServiceName]:
+    priors = prior_weights()
+    suspects = sorted(judge_candidates(context), key=lambda each: (-each.row.score(priors), each.onset, each.service))
+    return list(dict.fromkeys(each.service for each in suspects))[:_MAX_REVIEWED_SERVICES]
+
+
+def _outages(context: CauseContext) -> list[Symptom]:
+    """Return a symptom for each service that has stopped, because such a service reports no errors of its own."""
+    return [
+        Symptom("errors", lead.service, "metrics", lead.strength, lead.onset, lead.clues[0].what)
+        for lead in context.leads.leads
+        if lead.fault == "service_down" and not lead.defect
+    ]
+
+
+def _needs_no_change(lead: Lead) -> bool:
+    """Return whether a lead explains the problem without any change to the services."""
+    if lead.fault == "unknown":
+        return False
+    return lead.rule not in FOR_ALL_AGENTS or (lead.fault in _FAULTS_WITHOUT_CHANGE and not lead.defect)

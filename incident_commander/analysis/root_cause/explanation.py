@@ -1,0 +1,82 @@
+"""Turns the ranking and the verdict into the diagnosis that people read and that is stored."""
+
+from collections import defaultdict
+
+from ...domain.base import ServiceName
+from ...domain.findings import ChangedMetric, Defect, Diagnosis, Location
+from ..logs.database_findings import with_database_findings
+from ..weights import says
+from .confidence import Confidence
+from .context import CauseContext
+from .headline import headline
+from .next_step import next_steps
+from .ranking import Ranking
+from .reading import IncidentReading
+
+_MIN_MENTIONED_PROBABILITY = 0.1
+"""The probability at which an unproven cause is worth mentioning as a lead."""
+_MAX_HYPOTHESES = 5
+_MAX_SIDE_NOTES = 20
+_MAX_CHANGED_METRICS = 10
+_MAX_CHANGED_METRICS_OF_SUSPECT = 6
+"""The top suspect's part of the changed metrics. It leaves room for at least one other service."""
+_MAX_CHANGED_METRICS_OF_OTHERS = 4
+
+
+def explain(ranking: Ranking, confidence: Confidence, context: CauseContext) -> Diagnosis:
+    """Return the diagnosis."""
+    reading = context.reading
+    return Diagnosis(
+        verdict=confidence.verdict,
+        headline=_headline(ranking, confidence, context),
+        hypotheses=with_database_findings(ranking.hypotheses[:_MAX_HYPOTHESES], reading.telemetry, reading.alerting),
+        location=_location(ranking, confidence),
+        has_path=ranking.link == "known",
+        first_failing=None if confidence.false_alarm else ranking.first_failing,
+        blast_radius=ranking.blast_radius,
+        gaps=confidence.gaps,
+        next_question=next_steps(ranking, confidence, context),
+        also_changed=_changed_metrics(reading, ranking.first_failing),
+        side_notes=_unsuspected_defects(reading, ranking),
+    )
+
+
+def _headline(ranking: Ranking, confidence: Confidence, context: CauseContext) -> str:
+    if confidence.false_alarm:
+        return confidence.false_alarm.reason
+    if ranking.top is None or ranking.service_probability < _MIN_MENTIONED_PROBABILITY:
+        return ""
+    return headline(ranking.top, context)
+
+
+def _location(ranking: Ranking, confidence: Confidence) -> Location | None:
+    """Return the service of the top hypothesis, with the combined probability of all its possible faults."""
+    top, probability = ranking.top, ranking.service_probability
+    if top is None:
+        return None
+    return Location(
+        service=top.service,
+        verdict=confidence.service_verdict,
+        probability=probability,
+        fault=top.fault,
+        fault_probability=min(1.0, top.probability / probability) if probability else 0.0,
+        since=top.onset,
+    )
+
+
+def _changed_metrics(reading: IncidentReading, suspect: ServiceName | None) -> tuple[ChangedMetric, ...]:
+    """Return the discovered series that changed most, one for each metric. The top suspect's series come first."""
+    by_service: defaultdict[ServiceName, dict[str, ChangedMetric]] = defaultdict(dict)
+    for shift in sorted(reading.shifts, key=lambda each: each.series.service != suspect):
+        service, name = shift.series.service, shift.series.metric.partition("{")[0]
+        limit = _MAX_CHANGED_METRICS_OF_SUSPECT if service == suspect else _MAX_CHANGED_METRICS_OF_OTHERS
+        if not says("housekeeping", name) and len(by_service[service]) < limit:
+            by_service[service].setdefault(name, shift.changed_metric())
+    return tuple(each for metrics in by_service.values() for each in metrics.values())[:_MAX_CHANGED_METRICS]
+
+
+def _unsuspected_defects(reading: IncidentReading, ranking: Ranking) -> tuple[Defect, ...]:
+    suspected = [
+        each.defect for each in ranking.hypotheses if each.rank == 1 or each.probability >= _MIN_MENTIONED_PROBABILITY
+    ]
+    return tuple(each.defect for each in reading.defects if each.defect not in suspected)[:_MAX_SIDE_NOTES]

@@ -1,0 +1,66 @@
+"""Recognises alerts that do not show a problem for users: a wrong threshold, or an exporter that has lost contact."""
+
+from dataclasses import dataclass, replace
+
+from ..observations import Observation
+from ..words import quoted
+from .context import CauseContext
+from .reading import IncidentReading
+from .requirements import has_evidence_for
+
+_MIN_PROBLEM_STRENGTH = 0.4
+"""The strength at which an observation shows a real problem. Plain slowness or a restart stays below it."""
+_OUTAGE_SPREADS_SECONDS = 90.0
+"""The time within which the callers of a service show errors if it is really down."""
+_MAX_ALERT_NAME_LENGTH = 80
+
+
+@dataclass(frozen=True, slots=True)
+class FalseAlarm:
+    """Why the alerts are misleading, as a clause, and what to check, as a sentence."""
+
+    reason: str
+    next_step: str
+
+
+def find_false_alarm(context: CauseContext) -> FalseAlarm | None:
+    """Return why the alerts do not show a problem for users, or None if they may."""
+    if not context.reading.alerts or context.walk.ends:
+        return None
+    return _wrong_threshold(context.reading) or _lost_exporter(context.reading)
+
+
+def _wrong_threshold(reading: IncidentReading) -> FalseAlarm | None:
+    if not all(each.is_steady for each in reading.alerts):
+        return None
+    rule = quoted(reading.alerts[0].alert.name, _MAX_ALERT_NAME_LENGTH)
+    return FalseAlarm(
+        f"the threshold of the alert rule {rule} may be wrong, because the value that it watches has not changed",
+        "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed.",
+    )
+
+
+def _lost_exporter(reading: IncidentReading) -> FalseAlarm | None:
+    lost_contacts = [each for each in reading.observations if _is_lost_contact(each, reading)]
+    has_other_alerts = bool(reading.alerted - {each.about for each in lost_contacts})
+    has_other_problems = any(
+        each.kind != "error" and each.strength >= _MIN_PROBLEM_STRENGTH and each not in lost_contacts
+        for each in reading.observations
+    )
+    if not lost_contacts or has_other_alerts or has_other_problems:
+        return None
+    denied_logins = [each for each in reading.observations if each.kind == "monitoring_denied"]
+    cited = denied_logins[0] if denied_logins else replace(lost_contacts[0], kind="unmonitored")
+    return FalseAlarm(
+        f"users do not seem to be affected, but {cited.claim}: {cited.what}",
+        "Check that the service is running, and that its exporter can reach it and log in.",
+    )
+
+
+def _is_lost_contact(observation: Observation, reading: IncidentReading) -> bool:
+    """Return whether only its monitoring says that a component is down, while it or its callers go on working."""
+    if observation.kind == "unmonitored":
+        return True
+    if observation.kind != "down" or reading.period.now - observation.since <= _OUTAGE_SPREADS_SECONDS:
+        return False
+    return not reading.defects and not has_evidence_for("service_down", observation.about, reading)

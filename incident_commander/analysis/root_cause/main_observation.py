@@ -1,0 +1,20 @@
+"""Finds the observation that a hypothesis rests on."""
+
+from ...domain.findings import Hypothesis
+from ..meaning.observation_kinds import observation_kind
+from .context import CauseContext
+from .states import State
+
+MIN_QUOTED_STRENGTH = 0.2
+"""The strength at which an observation is worth quoting. Weaker ones are late, brief or routine."""
+
+
+def state_behind(hypothesis: Hypothesis, context: CauseContext) -> State | None:
+    """Return the state of the suspected component, if its main observation is what the hypothesis states."""
+    state = context.walk.states.get(hypothesis.service)
+    if state is None or state.main.strength < MIN_QUOTED_STRENGTH or hypothesis.defect is not None:
+        return None
+    if hypothesis.fault == "unknown" or hypothesis.fault in observation_kind(state.main.kind).faults:
+        return state
+    is_surge = hypothesis.fault == "overload" and any(each.kind == "demand" for each in state.observations)
+    return state if is_surge else None

@@ -1,0 +1,119 @@
+"""Says what a responder should check or do next."""
+
+from ...domain.findings import Hypothesis
+from ...domain.texts.diagnosis_texts import CHECK_THE_ALERT
+from ...domain.texts.fault_texts import fault_text, hypothesis_phrase
+from ...domain.texts.wording import listed
+from ..changes.reverting import revert_step
+from ..meaning.observation_kinds import observation_kind
+from .confidence import LIKELY, Confidence
+from .context import CauseContext
+from .main_observation import state_behind
+from .ranking import Ranking
+from .reading import IncidentReading
+from .states import CLEAR_STRENGTH
+
+_MIN_RIVAL_PROBABILITY = 0.05
+"""The probability at which a cause in another service is worth ruling out."""
+_MIN_ONGOING_IMPACT = 0.5
+"""Below this impact, in [0, 1], latency and errors count as back to normal."""
+_MAX_LISTED_DEPENDENCIES = 3
+_SHORT_REFERENCE_LENGTH = 12
+"""The number of characters of a commit's hash that are shown."""
+
+
+def next_steps(ranking: Ranking, confidence: Confidence, context: CauseContext) -> str:
+    """Return the advice as one or more sentences."""
+    top, telemetry = ranking.top, context.reading.telemetry
+    is_cause_known = confidence.verdict != "inconclusive"
+    sentences = (
+        next((alert.finding for alert in telemetry.alerts if alert.finding), ""),
+        _main_step(ranking, confidence, context),
+        revert_step(top, telemetry) if top and is_cause_known else "",
+        _second_fault(top, context) if top else "",
+    )
+    return " ".join(filter(None, sentences))
+
+
+def step_for_observation(hypothesis: Hypothesis, context: CauseContext) -> str:
+    """Return what to do about the observation behind a hypothesis, or "" if its kind of fault has the advice."""
+    state = state_behind(hypothesis, context)
+    if state is None:
+        return ""
+    if hypothesis.fault == "unknown" and state.main.is_effect and state.unobserved:
+        names = listed(state.unobserved[:_MAX_LISTED_DEPENDENCIES])
+        return f"Check {names}, which {hypothesis.service} depends on. No metrics or logs are connected there."
+    return observation_kind(state.main.kind).step.replace("SERVICE", hypothesis.service)
+
+
+def _main_step(ranking: Ranking, confidence: Confidence, context: CauseContext) -> str:
+    top = ranking.top
+    if confidence.false_alarm:
+        return confidence.false_alarm.next_step
+    if top is None:
+        all_normal = "Check which signal triggered the alert. All available telemetry looks normal now."
+        return CHECK_THE_ALERT if confidence.gaps else all_normal
+    if top.defect is not None:
+        doubt = f"Check whether this explains the alert: {top.defect.what} "
+        return (doubt if confidence.verdict == "inconclusive" else "") + top.defect.fix
+    return (
+        step_for_observation(top, context)
+        or _step_for_missing_telemetry(top, confidence)
+        or _step_for_open_question(top, ranking, confidence, context.reading)
+        or _step_for_cause(top, ranking)
+    )
+
+
+def _step_for_missing_telemetry(top: Hypothesis, confidence: Confidence) -> str:
+    if top.change is not None and any(gap.signal == "metrics" for gap in confidence.gaps):
+        return (
+            f"Check whether the change {top.change} broke {top.service}. It was made shortly before the problem, but "
+            "there are no metrics to confirm a link."
+        )
+    is_only_alert = top.fault == "unknown" and all(each.signal == "alerts" for each in top.evidence)
+    return CHECK_THE_ALERT if confidence.gaps and is_only_alert else ""
+
+
+def _step_for_open_question(top: Hypothesis, ranking: Ranking, confidence: Confidence, reading: IncidentReading) -> str:
+    if ranking.link == "none":
+        return f"{CHECK_THE_ALERT} {top.service} has a problem too, but nothing links that problem to the alert."
+    if confidence.verdict != "inconclusive":
+        return ""
+    if ranking.harm < _MIN_ONGOING_IMPACT:
+        return "Check whether customers are still affected. Latency and errors are back to normal."
+    if ranking.service_probability < LIKELY:
+        return f"Nothing that was measured explains the alert. Start with the logs of {top.service}."
+    if top.fault != "unknown":
+        return ""
+    check_logs = f"Check the logs of {top.service} and its requests to external systems."
+    if reading.has_resource_metrics(top.service):
+        return f"{check_logs} Its measured resources and its reported changes do not explain the problem."
+    return f"{check_logs} There are no metrics of its CPU, memory or other resources, so check those too."
+
+
+def _step_for_cause(top: Hypothesis, ranking: Ranking) -> str:
+    for rival in ranking.hypotheses:
+        if rival.service != top.service and rival.probability >= _MIN_RIVAL_PROBABILITY:
+            return f"Rule out {hypothesis_phrase(rival)}, which is also a possible cause."
+    if top.change is not None:
+        return (
+            f"Check that {top.service} recovers once {top.change[:_SHORT_REFERENCE_LENGTH]} is rolled back, and find "
+            "out which test would have caught the problem."
+        )
+    step = fault_text(top.fault).next_step.replace("SERVICE", top.service)
+    # A database's own report of its locks identifies the session to end.
+    lock_reports = [each.what for each in top.evidence if each.rule == "stated_fault"]
+    return f"{step} {lock_reports[0]}" if top.fault == "lock_contention" and lock_reports else step
+
+
+def _second_fault(top: Hypothesis, context: CauseContext) -> str:
+    """Return a sentence about another component that clearly fails by itself, or an empty string."""
+    walk = context.walk
+    faults = [
+        state.main
+        for name, state in walk.states.items()
+        if name != top.service and walk.strengths[name] >= CLEAR_STRENGTH and not state.main.is_effect
+    ]
+    if not faults:
+        return ""
+    return f"There may be a second fault: {max(faults, key=lambda each: each.strength).claim}."

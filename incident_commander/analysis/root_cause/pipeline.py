@@ -1,0 +1,75 @@
+"""The diagnosis from start to end. Live incidents, recorded incidents, backtests and benchmarks all run `analyse`."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from ...domain.base import ServiceName
+from ...domain.findings import Diagnosis, Impact
+from ...domain.memory import Witness
+from ...domain.plugins import PluginChoice
+from ...domain.telemetry import Observations
+from .candidates import list_candidates
+from .change_reviews import with_change_reviews
+from .confidence import Confidence, judge_confidence
+from .dependencies import find_dependencies
+from .evidence import GatheredEvidence, gather_evidence
+from .explanation import explain
+from .leads import suggest_leads
+from .ranking import NO_ADJUSTMENTS, Adjustments, Ranking, rank
+from .reading import IncidentReading
+from .states import assess_states
+from .walk import walk_from_alerts
+
+
+@dataclass(frozen=True, slots=True)
+class Analysis:
+    """A diagnosis, and the results of the steps that led to it."""
+
+    evidence: GatheredEvidence
+    ranking: Ranking
+    confidence: Confidence
+    diagnosis: Diagnosis
+
+
+def analyse(
+    telemetry: Observations,
+    alerting: Mapping[ServiceName, datetime],
+    impact: Impact | None = None,
+    plugins: PluginChoice | None = None,
+    adjustments: Adjustments = NO_ADJUSTMENTS,
+) -> Analysis:
+    """Diagnose the problem at the end of the telemetry's window. Missing telemetry never raises an error.
+
+    Each step is in the module that it is named after.
+
+    Args:
+        alerting: The time at which each service began to alert.
+        impact: The measured customer impact. If it is unknown, latency and errors are used instead.
+        plugins: The plugins whose rules are applied, or None to use only the built-in rules.
+    """
+    # What do the metrics, logs and objects show? See the packages `meaning`, `observations` and `defects`.
+    reading = IncidentReading(telemetry, alerting)
+    # Which components fail by themselves, and which of those do the alerts lead to?
+    dependencies = find_dependencies(reading)
+    states = assess_states(reading, dependencies)
+    walk = walk_from_alerts(reading, dependencies, states)
+    # Which causes are possible, and how probable is each?
+    leads = suggest_leads(reading, plugins)
+    context = with_change_reviews(list_candidates(reading, walk, leads))
+    evidence = gather_evidence(context, impact)
+    ranking = rank(evidence, adjustments)
+    # Is the most probable cause proven, and how is it put into words?
+    confidence = judge_confidence(ranking, context)
+    return Analysis(evidence, ranking, confidence, explain(ranking, confidence, context))
+
+
+def rank_causes(
+    observations: Observations,
+    impact: Impact | None = None,
+    alerting: Mapping[ServiceName, datetime] | None = None,
+    testimony: Sequence[Witness] = (),
+) -> Ranking:
+    """Return only the ranked causes of a diagnosis. See `analyse`."""
+    analysis = analyse(observations, alerting or {}, impact, adjustments=Adjustments(testimony=tuple(testimony)))
+    return replace(analysis.ranking, guessed=analysis.confidence.is_guess)

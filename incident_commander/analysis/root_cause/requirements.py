@@ -1,0 +1,78 @@
+"""Checks that the signs that a kind of fault requires were observed. They are listed in `observation_kinds.toml`."""
+
+from collections.abc import Iterator
+
+from ...domain.base import ServiceName
+from ...domain.findings import FaultKind
+from ..meaning.observation_kinds import has_requirements
+from .reading import IncidentReading
+from .resources import GROWN, nearly_used_up, traffic_factor
+
+_MIN_POOL_USAGE = 0.8
+"""The share of a pool that must be in use. A pool that only grew is doing its job."""
+
+
+def has_evidence_for(fault: FaultKind, service: ServiceName, reading: IncidentReading) -> bool:
+    """Return whether a service shows the signs that a kind of fault requires."""
+    signs = {
+        *_observed_kinds(service, reading),
+        *_strained_resources(service, reading),
+        *_reported_changes(service, reading),
+    }
+    if any(alert.fault == fault and alert.is_beyond is not False for alert in reading.alerts):
+        signs.add("watched")
+    # Callers retry when idle sessions have taken the connections, so more traffic then proves nothing.
+    if "held" not in signs and _has_more_traffic(service, reading):
+        signs.add("traffic")
+    if "unmonitored" not in signs and _is_missed(service, reading):
+        signs.add("missed")
+    return has_requirements(fault, signs)
+
+
+def _observed_kinds(service: ServiceName, reading: IncidentReading) -> Iterator[str]:
+    for observation in reading.observations:
+        is_own = service in (observation.about, observation.source) and not observation.is_vague
+        # A service's idle sessions are observed at the database that it uses.
+        may_hold_sessions = observation.kind == "held" and service in reading.graph.dependents(observation.about)
+        if is_own or may_hold_sessions:
+            yield observation.kind
+
+
+def _strained_resources(service: ServiceName, reading: IncidentReading) -> Iterator[str]:
+    cache_users = {name for name in reading.graph.dependents(service) if reading.components.cache_of(name) == service}
+    for deviation in reading.harmful:
+        owner, meaning = deviation.series.service, deviation.meaning
+        has_room_in_pool = meaning.resource == "pool" and (deviation.fullness or 0.0) < _MIN_POOL_USAGE
+        if owner == service and not has_room_in_pool:
+            yield meaning.resource
+        if meaning.kind == "cache" and (owner == service or owner in cache_users):
+            yield "misses"
+    yield from filter(None, map(nearly_used_up, reading.series.get(service, ())))
+
+
+def _reported_changes(service: ServiceName, reading: IncidentReading) -> Iterator[str]:
+    for change in reading.telemetry.changes:
+        if change.service not in (service, None):
+            continue
+        yield "change"
+        if change.kind != "scaling":
+            yield "deployment"
+
+
+def _has_more_traffic(service: ServiceName, reading: IncidentReading) -> bool:
+    on_the_way = (service, *reading.graph.dependents(service))
+    return any(traffic_factor(name, reading.deviations) > GROWN for name in on_the_way)
+
+
+def _is_missed(service: ServiceName, reading: IncidentReading) -> bool:
+    """Return whether the callers of a service have problems, or whether no caller has metrics that could show any."""
+    complaining = (each.source for each in reading.observations if each.kind != "unmonitored")
+    failing = {*reading.symptomatic, *reading.alerted, *complaining}
+    callers = set(reading.graph.dependents(service))
+    if failing & callers:
+        return True
+    if reading.components.is_partial and failing - {service}:
+        return True
+    if callers:
+        return callers.isdisjoint(reading.series)
+    return not any(service in reading.components.may_call(name) for name in reading.series)
