@@ -44,7 +44,7 @@ def test_numbers_are_no_status_codes_by_chance() -> None:
 def mechanisms(old: str, new: str, path: str = "a.yaml") -> set[str]:
     (hunk,) = read_diff(f"@@ {path} @@\n-{old}\n+{new}\n")
     (setting,) = settings_in(hunk)[0]
-    return {kind for way in mechanisms_of(Effect("setting", 1.0, "", setting)) for kind in way.brings}
+    return {kind for way in mechanisms_of(Effect("setting", 1.0, "", setting)) for kind in way.causes}
 
 
 def test_a_smaller_pool_runs_out_and_a_longer_idle_time_does_not() -> None:

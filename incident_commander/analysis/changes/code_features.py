@@ -12,17 +12,17 @@ from ...domain.files.toml import read_toml
 
 
 class Feature(Value):
-    """A recognisable code construct. `words` is its description in evidence."""
+    """A recognisable code construct. Evidence refers to it by its `description`."""
 
-    words: str
+    description: str
     lines: tuple[str, ...] = Field(min_length=1)
 
     @cached_property
     def pattern(self) -> re.Pattern[str]:
         """A pattern that matches any expression in `lines`. A leading `(?i)` applies only to its own expression."""
-        return re.compile("|".join(f"(?i:{p[4:]})" if p.startswith("(?i)") else f"(?:{p})" for p in self.lines))
+        return re.compile("|".join(map(_as_group, self.lines)))
 
-    def found_in(self, lines: Iterable[str]) -> list[str]:
+    def matching_lines(self, lines: Iterable[str]) -> list[str]:
         """Return the lines that contain this construct."""
         return [line for line in lines if self.pattern.search(line)]
 
@@ -32,3 +32,9 @@ def features() -> dict[str, Feature]:
     """Return the constructs defined in `code_features.toml`, by name."""
     path = Path(__file__).with_name("code_features.toml")
     return TypeAdapter(dict[str, Feature]).validate_python(read_toml(path))
+
+
+def _as_group(expression: str) -> str:
+    if expression.startswith("(?i)"):
+        return f"(?i:{expression.removeprefix('(?i)')})"
+    return f"(?:{expression})"

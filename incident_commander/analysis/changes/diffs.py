@@ -9,21 +9,23 @@ from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
 
-_HEADER = re.compile(r"^@@+(?P<ranges>\s*-\d+(?:,\d+)?\s+\+\d+(?:,\d+)?\s*@@+)?(?P<rest>.*)$")
+_GIT_METADATA = ("diff ", "index ", "new file", "deleted file", "similarity", "rename ", "\\ No newline")
+_BLOCK_DELIMITERS = frozenset(("{", "}", "(", ")", "});", "})", "},", ");", "]", "];", "end", "else{", "}else{"))
+_HUNK_HEADER = re.compile(r"^@@+(?P<ranges>\s*-\d+(?:,\d+)?\s+\+\d+(?:,\d+)?\s*@@+)?(?P<rest>.*)$")
 _PATH = re.compile(
     r"(?:[\w.@+-]+/)+[\w.@+-]+|[\w-]+\.(?:go|py|java|ts|tsx|js|rb|rs|ya?ml|toml|json|sql|mod|sum|tf|conf)\b"
 )
 _COMMENT = re.compile(r"^\s*(//|#(?!\[)|\*|/\*|\*/|--\s|;|<!--|\"\"\"|''')")
-_TRAILING = re.compile(r"\s+(//|#)\s.*$")
+_TRAILING_COMMENT = re.compile(r"\s+(//|#)\s.*$")
 _IMPORT = re.compile(
     r"^\s*(import\b|from\s+[\w.]+\s+import\b|package\s|using\s+[\w.]+;|#include|require\s*\(|\)\s*$|\"[\w./@-]+\"\s*$)"
 )
-_TELLS = re.compile(
+_TELEMETRY_CALL = re.compile(
     r"\b(log|logger|logging|slog|zap|LOG|console)\s*\.\s*\w+\s*\(|\bfmt\.Print|\bprint(ln|f)?\s*\(|"
     r"\bspan\.\w+\(|SetAttributes\(|set_attribute\(|prometheus\.|promauto\.|\bmetrics?\.\w+\(|statsd\.|"
     r"\.(Inc|Observe|inc|observe|labels|WithLabelValues)\s*\(|\bmeter\.|\btracer\."
 )
-_QUIET_FILES = re.compile(
+_NON_RUNTIME_FILES = re.compile(
     r"(?i)(^|/)(docs?|documentation|\.github|\.ci|\.circleci|testdata|tests?|__tests__|spec|fixtures|i18n|locales?|"
     r"translations)/|"
     r"_test\.|\.test\.|\.spec\.|test_[^/]*\.py$|Test\.java$|\.(md|rst|adoc|txt|svg|png|css|scss|less|html)$|"
@@ -42,95 +44,129 @@ class Hunk:
 
     Attributes:
         path: The file's path, or an empty string if the diff does not give it.
-        place: The function or section named in the hunk's header.
+        section: The function or section named in the hunk's header.
         lines: The (sign, text) pairs in order, where the sign is a space, `-` or `+`.
     """
 
     path: str
-    place: str
+    section: str
     lines: tuple[tuple[str, str], ...]
 
-    def side(self, sign: str) -> tuple[str, ...]:
-        """Return the lines that have the given sign."""
-        return tuple(text for each, text in self.lines if each == sign)
+    @property
+    def removed(self) -> tuple[str, ...]:
+        """The lines that the hunk removes."""
+        return tuple(text for sign, text in self.lines if sign == "-")
+
+    @property
+    def added(self) -> tuple[str, ...]:
+        """The lines that the hunk adds."""
+        return tuple(text for sign, text in self.lines if sign == "+")
 
 
 def read_diff(text: str, files: tuple[str, ...] = ()) -> tuple[Hunk, ...]:
     """Return the hunks of a diff. If the diff names no file, the first entry in `files` is used as the path."""
     path = files[0] if files else ""
-    hunks: list[tuple[str, str, list[tuple[str, str]]]] = [(path, "", [])]
+    section = ""
+    lines: list[tuple[str, str]] = []
+    hunks: list[Hunk] = []
     for line in text.splitlines():
-        if line.startswith(("diff ", "index ", "new file", "deleted file", "similarity", "rename ", "\\ No newline")):
+        if _is_metadata(line):
             continue
-        if line.startswith("--- ") and (re.match(r"--- (a/|/dev/null|\")", line) or _PATH.search(line)):
+        header = _read_header(line, path)
+        if header is None:
+            lines.append(_split_sign(line))
             continue
-        if line.startswith("+++ "):
-            named = line[4:].strip().removeprefix("b/")
-            path = named if named != "/dev/null" else path
-            hunks.append((path, "", []))
-        elif header := _HEADER.match(line):
-            place = header["rest"].replace("@@", " ").strip()
-            if header["ranges"] is None and (found := _PATH.match(place)):
-                path, place = found.group(), place[found.end() :].lstrip(": ")
-            hunks.append((path, place, []))
-        else:
-            hunks[-1][2].append((line[0], line[1:]) if line.startswith(("+", "-", " ")) else (" ", line))
-    return tuple(Hunk(path, place, tuple(lines)) for path, place, lines in hunks if lines)
+        hunks.append(Hunk(path, section, tuple(lines)))
+        path, section = header
+        lines = []
+    hunks.append(Hunk(path, section, tuple(lines)))
+    return tuple(hunk for hunk in hunks if hunk.lines)
 
 
 def is_quiet(path: str) -> bool:
-    """Return whether a file has no effect at run time, such as documentation, tests, CI configuration or
-    stylesheets.
-    """
-    return bool(_QUIET_FILES.search(path)) and not DEPENDENCIES.search(path)
+    """Return whether a file has no effect at run time, such as documentation, a test or a stylesheet."""
+    return bool(_NON_RUNTIME_FILES.search(path)) and not DEPENDENCIES.search(path)
 
 
-def bare(line: str) -> str:
-    """Strip whitespace and any trailing comment from a line.
-
-    Return an empty string if the line has no effect at run time.
-    """
+def normalised(line: str) -> str:
+    """Return a line without whitespace and trailing comment, or an empty string if it has no effect at run time."""
     if _COMMENT.match(line) or _IMPORT.match(line):
         return ""
-    text = re.sub(r"\s+", "", _TRAILING.sub("", line))
-    return "" if text in ("{", "}", "(", ")", "});", "})", "},", ");", "]", "];", "end", "else{", "}else{") else text
+    text = re.sub(r"\s+", "", _TRAILING_COMMENT.sub("", line))
+    return "" if text in _BLOCK_DELIMITERS else text
 
 
-def tells(line: str) -> bool:
+def emits_telemetry(line: str) -> bool:
     """Return whether a line only emits telemetry, such as a log message, a metric or a span attribute."""
-    return bool(_TELLS.search(line))
+    return bool(_TELEMETRY_CALL.search(line))
 
 
-def altered(hunk: Hunk) -> tuple[list[str], list[str]]:
-    """Return a hunk's removed and added lines, excluding lines that appear on both sides."""
-    removed, added = ([line for line in _doing(hunk.side(sign)) if bare(line)] for sign in "-+")
-    return unmatched(removed, added, bare)
+def changed_lines(hunk: Hunk) -> tuple[list[str], list[str]]:
+    """Return a hunk's removed and added lines of logic, excluding lines that appear on both sides."""
+    return unmatched(_logic_lines(hunk.removed), _logic_lines(hunk.added), key=normalised)
 
 
-def unmatched(removed: list[str], added: list[str], shape: Callable[[str], str]) -> tuple[list[str], list[str]]:
-    """Return the removed and added lines, after cancelling out pairs of lines that have the same `shape`."""
-    matched = Counter(map(shape, removed)) & Counter(map(shape, added))
-    return _without(removed, matched, shape), _without(added, matched, shape)
+def unmatched(removed: list[str], added: list[str], key: Callable[[str], str]) -> tuple[list[str], list[str]]:
+    """Return the removed and added lines, after cancelling out pairs of lines that have the same `key`."""
+    on_both_sides = Counter(map(key, removed)) & Counter(map(key, added))
+    return _without(removed, on_both_sides, key), _without(added, on_both_sides, key)
 
 
-def _without(lines: list[str], matched: Counter[str], shape: Callable[[str], str]) -> list[str]:
-    left = Counter(matched)
-    rest = []
+def quoted_line(line: str, max_length: int = 70) -> str:
+    """Return the beginning of a line of code, in quotation marks."""
+    return repr(line.strip()[:max_length])
+
+
+def _is_metadata(line: str) -> bool:
+    if line.startswith("--- "):
+        # A removed SQL comment begins in the same way as the header with the old file's name.
+        return bool(re.match(r"--- (a/|/dev/null|\")", line) or _PATH.search(line))
+    return line.startswith(_GIT_METADATA)
+
+
+def _read_header(line: str, current_path: str) -> tuple[str, str] | None:
+    """Return the path and section of the hunk that a line begins, or None if the line is not a header."""
+    if line.startswith("+++ "):
+        path = line.removeprefix("+++ ").strip().removeprefix("b/")
+        return (current_path if path == "/dev/null" else path), ""
+    header = _HUNK_HEADER.match(line)
+    if header is None:
+        return None
+    section = header["rest"].replace("@@", " ").strip()
+    is_informal = header["ranges"] is None
+    if is_informal and (path_match := _PATH.match(section)):
+        return path_match.group(), section[path_match.end() :].lstrip(": ")
+    return current_path, section
+
+
+def _split_sign(line: str) -> tuple[str, str]:
+    if line.startswith(("+", "-", " ")):
+        return line[0], line[1:]
+    return " ", line
+
+
+def _without(lines: list[str], counts: Counter[str], key: Callable[[str], str]) -> list[str]:
+    """Return the lines, omitting as many lines with each key as `counts` gives."""
+    to_omit = Counter(counts)
+    remaining = []
     for line in lines:
-        if left[shape(line)] > 0:
-            left[shape(line)] -= 1
+        line_key = key(line)
+        if to_omit[line_key] > 0:
+            to_omit[line_key] -= 1
         else:
-            rest.append(line)
-    return rest
+            remaining.append(line)
+    return remaining
 
 
-def _doing(lines: tuple[str, ...]) -> list[str]:
-    """Return the lines without statements that emit telemetry, including multi-line statements."""
-    rest: list[str] = []
-    depth = 0
+def _logic_lines(lines: tuple[str, ...]) -> list[str]:
+    """Return the lines that affect behaviour. A statement that emits telemetry is omitted, even if it spans lines."""
+    logic: list[str] = []
+    open_brackets = 0
     for line in lines:
-        if depth > 0 or tells(line):
-            depth = max(0, depth + sum(map(line.count, "({[")) - sum(map(line.count, ")}]")))
-        else:
-            rest.append(line)
-    return rest
+        if open_brackets > 0 or emits_telemetry(line):
+            opened = sum(map(line.count, "({["))
+            closed = sum(map(line.count, ")}]"))
+            open_brackets = max(0, open_brackets + opened - closed)
+        elif normalised(line):
+            logic.append(line)
+    return logic

@@ -6,13 +6,44 @@ from typing import Literal
 from .settings import Setting
 
 EffectKind = Literal[
-    "setting", "guard_lost", "handling_lost", "validation_lost", "release_lost", "acquire_added", "lock_lost",
-    "lock_added", "bound_lost", "timeout_lost", "reuse_lost", "ack_lost", "whole_kept",
-    "parallel_lost", "growth", "thread_added", "calls_in_loop", "blocking_added",
-    "pattern_added", "cache_key", "cache_lost", "retry_added", "idempotence_lost", "transaction_lost", "crash_added",
-    "dearer_query", "index_dropped", "column_lost", "table_locked", "contract", "condition", "dependency", "more_lines",
-    "logic", "unseen", "inert",
-]  # fmt: skip
+    "setting",
+    "guard_lost",
+    "handling_lost",
+    "validation_lost",
+    "release_lost",
+    "acquire_added",
+    "lock_lost",
+    "lock_added",
+    "bound_lost",
+    "timeout_lost",
+    "reuse_lost",
+    "ack_lost",
+    "whole_kept",
+    "parallel_lost",
+    "growth",
+    "thread_added",
+    "calls_in_loop",
+    "blocking_added",
+    "pattern_added",
+    "cache_key",
+    "cache_lost",
+    "retry_added",
+    "idempotence_lost",
+    "transaction_lost",
+    "crash_added",
+    "dearer_query",
+    "index_dropped",
+    "column_lost",
+    "table_locked",
+    "contract",
+    "condition",
+    "dependency",
+    "more_lines",
+    "logic",
+    "unseen",
+    "inert",
+]
+"""What a change does. `unseen` means that its content is unknown, and `inert` that it does nothing at run time."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,14 +51,14 @@ class Effect:
     """One runtime effect of a change.
 
     Attributes:
-        force: The weight of the effect if it matches the symptoms, in [0, 1].
-        what: A description that completes a sentence beginning with "It".
+        weight: The weight of the effect if it matches the symptoms, in [0, 1].
+        description: A description that completes a sentence beginning with "It".
         setting: The changed setting, if any.
         names: Distinctive identifiers and strings from the change that may also appear in telemetry.
     """
 
     kind: EffectKind
-    force: float
-    what: str
+    weight: float
+    description: str
     setting: Setting | None = None
     names: frozenset[str] = frozenset()

@@ -6,7 +6,10 @@ from dataclasses import replace
 from ...domain.telemetry import Change
 from ..clues import Lead
 
-_SLACK_SECONDS, _START_SECONDS = 60.0, 360.0
+_SLACK_SECONDS = 60.0
+"""A problem may appear to begin this long before its rollout, because metrics are sampled."""
+_MAX_START_SECONDS = 360.0
+"""The time that new instances may take to start and fail. A later problem may have another cause."""
 
 
 def failed_at_start(change: Change, onset: float) -> bool:
@@ -14,7 +17,8 @@ def failed_at_start(change: Change, onset: float) -> bool:
 
     A release that ran well at first may be failing for another reason.
     """
-    return bool(change.failure) and -_SLACK_SECONDS <= onset - change.at.timestamp() <= _START_SECONDS
+    delay = onset - change.at.timestamp()
+    return bool(change.failure) and -_SLACK_SECONDS <= delay <= _MAX_START_SECONDS
 
 
 def with_failed_rollouts(leads: Iterable[Lead], changes: Iterable[Change]) -> tuple[Lead, ...]:
@@ -22,13 +26,12 @@ def with_failed_rollouts(leads: Iterable[Lead], changes: Iterable[Change]) -> tu
 
     If a service has been down since a failed rollout, the fault of its lead is changed to `bad_deploy`.
     """
-    failed = {change.service: change for change in changes if change.failure}
-    return tuple(
-        replace(lead, fault="bad_deploy")
-        if lead.fault == "service_down"
-        and not lead.defect
-        and lead.service in failed
-        and failed_at_start(failed[lead.service], lead.onset)
-        else lead
-        for lead in leads
-    )
+    failed_rollouts = {change.service: change for change in changes if change.failure}
+    return tuple(_with_rollout(lead, failed_rollouts.get(lead.service)) for lead in leads)
+
+
+def _with_rollout(lead: Lead, rollout: Change | None) -> Lead:
+    is_unexplained_outage = lead.fault == "service_down" and not lead.defect
+    if is_unexplained_outage and rollout is not None and failed_at_start(rollout, lead.onset):
+        return replace(lead, fault="bad_deploy")
+    return lead

@@ -5,6 +5,7 @@ Otherwise the service is inferred from the commit's paths or, for shared code, f
 """
 
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 
@@ -14,17 +15,25 @@ from ..call_graph import mentioned
 from ..vocabulary import word_set
 from .effects import flags_read
 
-_SUFFIX = re.compile(r"(service|svc|server|srv)$")
-_PLAIN = word_set(
+_SERVICE_SUFFIX = re.compile(r"(service|svc|server|srv)$")
+_GENERIC_FOLDERS = word_set(
     "services service apps app pkg internal lib libs common shared src cmd config configs conf deploy deployments "
     "main java com test tests k8s helm charts infra api db migrations workers worker platform core util utils proto "
     "values prod production staging base overlays resources python go node web server client kubernetes manifests "
     "terraform env environments packages modules components static data"
 )
-_SHARED = re.compile(
+_SHARED_PATH = re.compile(
     r"(^|/)(pkg|internal|libs?|common|shared|core|platform|proto|api|vendor|packages|middleware)/|(^|/)(go\.(mod|sum)|"
     r"package(-lock)?\.json|requirements[^/]*\.txt|Dockerfile|pom\.xml|Cargo\.(toml|lock)|[\w.-]+\.(ya?ml|toml))$"
 )
+_MIN_NAME_LENGTH = 3
+"""A shorter service name would match a part of a path by chance."""
+_MIN_PARTIAL_NAME_LENGTH = 4
+"""A shorter part of a path would match the beginning or end of a service name by chance."""
+_MIN_HASH_LENGTH = 7
+"""The length to which Git abbreviates a commit hash by default."""
+_UNIQUE_HASH_LENGTH = 12
+"""Two references that share this many characters identify the same commit, even if one has a suffix."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,15 +43,20 @@ class ChangeInEffect:
     Attributes:
         change: The commit, or the reported change itself if the commit is unknown.
         at: When the change took effect, in seconds since the epoch.
-        certain: Whether a deployment or the change itself identifies the service.
-        by: The deployment or flag that activated the change, or None if there was no separate activation.
+        is_certain: Whether a deployment or the change itself identifies the service.
+        activated_by: The deployment or flag that activated the change, or None if there was no separate activation.
     """
 
     change: Change
     service: ServiceName
     at: float
-    certain: bool
-    by: Change | None = None
+    is_certain: bool
+    activated_by: Change | None = None
+
+    @property
+    def trigger(self) -> Change:
+        """The deployment or flag that activated the change, or else the change itself."""
+        return self.activated_by or self.change
 
 
 @lru_cache(maxsize=4)
@@ -51,72 +65,109 @@ def changes_in_effect(changes: tuple[Change, ...], names: frozenset[ServiceName]
 
     The result is cached, because it is needed for every candidate cause.
     """
-    commits = {c.reference: c for c in changes if c.kind == "commit"}
-    deploys = sorted((c for c in changes if c.kind == "deploy" and c.service is not None), key=lambda c: c.at)
-    found: list[ChangeInEffect] = []
-    deployed: set[tuple[str, ServiceName]] = set()
-    for change in changes:
-        if change.kind in ("commit", "scaling"):
-            continue
-        at = change.at.timestamp()
-        commit = _commit_of(change, commits) if change.kind == "deploy" else None
-        services = (change.service,) if change.service is not None else mentioned(change.summary, names)
-        for service in services:
-            found.append(ChangeInEffect(commit or change, service, at, True, change if commit is not None else None))
-            if commit is not None:
-                deployed.add((commit.reference, service))
+    commits = {change.reference: change for change in changes if change.kind == "commit"}
+    deploys = sorted((change for change in changes if change.kind == "deploy"), key=lambda change: change.at)
+    reported = list(_reported_changes(changes, commits, names))
+    in_effect = list(reported)
     for commit in commits.values():
-        found += _inferred(commit, deploys, names, deployed)
-        asked = flags_read(commit)
-        found += [
-            ChangeInEffect(commit, flag.service, flag.at.timestamp(), True, flag)
-            for flag in changes
-            if flag.kind == "flag" and flag.reference in asked and flag.service is not None and flag.at >= commit.at
-        ]
-    return tuple(sorted(found, key=lambda applied: (applied.at, applied.service, applied.change.reference)))
+        deployed_to = {each.service for each in reported if each.change is commit}
+        in_effect += _inferred_services(commit, deploys, names, deployed_to)
+        in_effect += _enabled_by_flags(commit, changes)
+    return tuple(sorted(in_effect, key=lambda applied: (applied.at, applied.service, applied.change.reference)))
+
+
+def services_of(change: Change, names: frozenset[ServiceName]) -> tuple[ServiceName, ...]:
+    """Return the service of a change or, if it has none, the services that its summary mentions."""
+    if change.service is not None:
+        return (change.service,)
+    return mentioned(change.summary, names)
 
 
 def named_in_path(path: str, names: frozenset[ServiceName]) -> frozenset[ServiceName]:
-    """Return the services whose names occur in a path, with or without a `service` suffix."""
-    segments = {_plain(part) for part in re.split(r"[/\\]", path) if part.lower() not in _PLAIN}
-    segments |= {_plain(piece) for part in path.split("/") for piece in re.split(r"[-_.]", part) if piece not in _PLAIN}
-    exact = frozenset(name for name in names if len(_plain(name)) >= 3 and _plain(name) in segments)
-    parts = tuple(segment for segment in segments if len(segment) >= 4)
-    return exact or frozenset(name for name in names if _plain(name).startswith(parts) or _plain(name).endswith(parts))
+    """Return the services whose names occur in a path, with or without a `service` suffix.
+
+    If no whole name occurs, return the services whose names begin or end with a part of the path.
+    """
+    parts = _path_parts(path)
+    stems = {name: _stem(name) for name in names}
+    exact = frozenset(name for name, stem in stems.items() if len(stem) >= _MIN_NAME_LENGTH and stem in parts)
+    if exact:
+        return exact
+    long_parts = tuple(part for part in parts if len(part) >= _MIN_PARTIAL_NAME_LENGTH)
+    return frozenset(name for name, stem in stems.items() if stem.startswith(long_parts) or stem.endswith(long_parts))
+
+
+def _path_parts(path: str) -> set[str]:
+    """Return the stems of a path's segments, and of the words in them."""
+    segments = [segment for segment in re.split(r"[/\\]", path) if segment.lower() not in _GENERIC_FOLDERS]
+    words = [word for word in re.split(r"[-_./]", path) if word not in _GENERIC_FOLDERS]
+    return {_stem(part) for part in (*segments, *words)}
 
 
 @lru_cache(maxsize=4096)
-def _plain(text: str) -> str:
-    return _SUFFIX.sub("", re.sub(r"[^a-z0-9]", "", text.lower()))
+def _stem(name: str) -> str:
+    """Return a name in lower case, without punctuation and without a suffix such as `service`."""
+    return _SERVICE_SUFFIX.sub("", re.sub(r"[^a-z0-9]", "", name.lower()))
+
+
+def _reported_changes(
+    changes: tuple[Change, ...], commits: dict[str, Change], names: frozenset[ServiceName]
+) -> Iterator[ChangeInEffect]:
+    """Yield the changes that name their service. A deployment is replaced by its commit, if that is known."""
+    for change in changes:
+        if change.kind in ("commit", "scaling"):
+            continue
+        commit = _commit_of(change, commits) if change.kind == "deploy" else None
+        activated_by = change if commit is not None else None
+        at = change.at.timestamp()
+        for service in services_of(change, names):
+            yield ChangeInEffect(commit or change, service, at, is_certain=True, activated_by=activated_by)
 
 
 def _commit_of(deploy: Change, commits: dict[str, Change]) -> Change | None:
     """Return the commit that a deployment references by its full or abbreviated hash."""
-    named = deploy.reference
-    if named in commits or len(named) < 7:
-        return commits.get(named)
-    fitting = [c for sha, c in commits.items() if sha.startswith(named) or (len(sha) >= 12 and named[:12] == sha[:12])]
-    return fitting[0] if len(fitting) == 1 else None
+    reference = deploy.reference
+    if reference in commits or len(reference) < _MIN_HASH_LENGTH:
+        return commits.get(reference)
+    matching = [commit for sha, commit in commits.items() if sha.startswith(reference[:_UNIQUE_HASH_LENGTH])]
+    return matching[0] if len(matching) == 1 else None
 
 
-def _inferred(
-    commit: Change, deploys: list[Change], names: frozenset[ServiceName], deployed: set[tuple[str, ServiceName]]
+def _inferred_services(
+    commit: Change, deploys: list[Change], names: frozenset[ServiceName], deployed_to: set[ServiceName]
 ) -> list[ChangeInEffect]:
+    """Return where a commit may have taken effect, apart from the services that it is known to be `deployed_to`."""
+    committed_at = commit.at.timestamp()
     if commit.service is not None:
-        return [ChangeInEffect(commit, commit.service, commit.at.timestamp(), True)]
-    by_path = frozenset(name for path in commit.files for name in named_in_path(path, names))
-    shared = any(_SHARED.search(path) for path in commit.files) and not by_path
-    found: list[ChangeInEffect] = []
-    taken: set[ServiceName] = set()
-    for deploy in deploys:
-        service = deploy.service
-        if service is None or deploy.at < commit.at or service in taken or (commit.reference, service) in deployed:
-            continue
-        if service in by_path or shared:
-            taken.add(service)
-            found.append(ChangeInEffect(commit, service, deploy.at.timestamp(), False, deploy))
-    anywhere = any(commit.reference == reference for reference, _ in deployed)
-    if not anywhere:
+        return [ChangeInEffect(commit, commit.service, committed_at, is_certain=True)]
+    in_paths = frozenset(name for path in commit.files for name in named_in_path(path, names))
+    is_shared_code = not in_paths and any(_SHARED_PATH.search(path) for path in commit.files)
+    next_deploys = _next_deploys(commit, deploys)
+    inferred = [
+        ChangeInEffect(commit, service, deploy.at.timestamp(), is_certain=False, activated_by=deploy)
+        for service, deploy in next_deploys.items()
+        if service not in deployed_to and (is_shared_code or service in in_paths)
+    ]
+    if not deployed_to:
         # A service that watches its configuration picks up the change without a deploy.
-        found += [ChangeInEffect(commit, name, commit.at.timestamp(), False) for name in sorted(by_path - taken)]
-    return found
+        undeployed = sorted(in_paths.difference(next_deploys))
+        inferred += [ChangeInEffect(commit, service, committed_at, is_certain=False) for service in undeployed]
+    return inferred
+
+
+def _next_deploys(commit: Change, deploys: list[Change]) -> dict[ServiceName, Change]:
+    """Return each service's first deployment after a commit. `deploys` must be in time order."""
+    next_deploys: dict[ServiceName, Change] = {}
+    for deploy in deploys:
+        if deploy.service is not None and deploy.at >= commit.at:
+            next_deploys.setdefault(deploy.service, deploy)
+    return next_deploys
+
+
+def _enabled_by_flags(commit: Change, changes: tuple[Change, ...]) -> Iterator[ChangeInEffect]:
+    """Yield an entry for each later switch of a feature flag that the commit checks."""
+    checked_flags = flags_read(commit)
+    switches = [change for change in changes if change.kind == "flag" and change.reference in checked_flags]
+    for flag in switches:
+        if flag.service is not None and flag.at >= commit.at:
+            yield ChangeInEffect(commit, flag.service, flag.at.timestamp(), is_certain=True, activated_by=flag)

@@ -6,7 +6,7 @@ from ...domain.account import ManagedBy, Resource
 from ...domain.cluster import Workload
 from ...domain.telemetry import Change, GitOps
 
-_FLUX = {"helm.toolkit.fluxcd.io": "HelmRelease", "kustomize.toolkit.fluxcd.io": "Kustomization"}
+_FLUX_KINDS = {"helm.toolkit.fluxcd.io": "HelmRelease", "kustomize.toolkit.fluxcd.io": "Kustomization"}
 _TERRAFORM_MANAGERS = ("Terraform", "HashiCorp")
 """The names under which Terraform's Kubernetes provider appears in `managedFields`."""
 _WHERE_TO_CHANGE = {
@@ -31,8 +31,13 @@ def managed_text(manager: ManagedBy, service: str) -> str:
 
 def manager_of_resource(resource: Resource, changes: Iterable[Change]) -> ManagedBy | None:
     """Return the tool that a resource's stack, its tags or the calls that changed it show, or None."""
-    calls = (each.call for each in changes if each.call and each.call.resource == resource.id)
-    return resource.managed_by or next((ManagedBy(tool=call.tool) for call in calls if call.tool), None)
+    if resource.managed_by:
+        return resource.managed_by
+    for change in changes:
+        call = change.call
+        if call and call.resource == resource.id and call.tool:
+            return ManagedBy(tool=call.tool)
+    return None
 
 
 def manager_of_workload(workload: Workload) -> ManagedBy | None:
@@ -40,13 +45,14 @@ def manager_of_workload(workload: Workload) -> ManagedBy | None:
     if gitops := gitops_of(workload):
         return manager_in(gitops)
     metadata = workload.metadata
-    labelled = metadata.labels.get("app.kubernetes.io/managed-by", "").lower()
-    if (release := metadata.annotations.get("meta.helm.sh/release-name", "")) or labelled == "helm":
-        return ManagedBy(tool="Helm", through=f"release {release}" if release else "")
-    is_terraform = labelled == "terraform" or any(
-        each.manager in _TERRAFORM_MANAGERS for each in metadata.managed_fields
-    )
-    return ManagedBy(tool="Terraform") if is_terraform else None
+    managed_by_label = metadata.labels.get("app.kubernetes.io/managed-by", "").lower()
+    helm_release = metadata.annotations.get("meta.helm.sh/release-name", "")
+    if helm_release or managed_by_label == "helm":
+        return ManagedBy(tool="Helm", through=f"release {helm_release}" if helm_release else "")
+    written_by_terraform = any(fields.manager in _TERRAFORM_MANAGERS for fields in metadata.managed_fields)
+    if written_by_terraform or managed_by_label == "terraform":
+        return ManagedBy(tool="Terraform")
+    return None
 
 
 def manager_in(gitops: GitOps) -> ManagedBy:
@@ -56,19 +62,26 @@ def manager_in(gitops: GitOps) -> ManagedBy:
 
 def gitops_of(workload: Workload) -> GitOps | None:
     """Return the GitOps tool and object that manage a workload, or None if no label or annotation names them."""
-    metadata, labels = workload.metadata, workload.metadata.labels
-    application, _, tracked = metadata.annotations.get("argocd.argoproj.io/tracking-id", "").partition(":")
-    # Argo CD ignores an annotation that was copied from another object.
-    application = (
-        application if tracked.endswith(f":{workload.path}") else labels.get("argocd.argoproj.io/instance", "")
-    )
-    # Helm charts set this label too, so it counts only if Argo CD wrote the object.
-    if not application and any(each.manager.startswith("argocd") for each in metadata.managed_fields):
-        application = labels.get("app.kubernetes.io/instance", "")
-    if application:
+    if application := _argo_application(workload):
         return GitOps(tool="Argo CD", kind="Application", name=application.replace("_", "/", 1))
-    for prefix, kind in _FLUX.items():
+    labels = workload.metadata.labels
+    for prefix, kind in _FLUX_KINDS.items():
         if name := labels.get(f"{prefix}/name"):
             namespace = labels.get(f"{prefix}/namespace", workload.namespace)
             return GitOps(tool="Flux", kind=kind, name=f"{namespace}/{name}")
     return None
+
+
+def _argo_application(workload: Workload) -> str:
+    """Return the name of the Argo CD application that tracks a workload, or an empty string if none does."""
+    metadata = workload.metadata
+    application, _, tracked_object = metadata.annotations.get("argocd.argoproj.io/tracking-id", "").partition(":")
+    # Argo CD ignores an annotation that was copied from another object.
+    if not tracked_object.endswith(f":{workload.path}"):
+        application = metadata.labels.get("argocd.argoproj.io/instance", "")
+    if application:
+        return application
+    # Helm charts set this label too, so it counts only if Argo CD wrote the object.
+    if any(fields.manager.startswith("argocd") for fields in metadata.managed_fields):
+        return metadata.labels.get("app.kubernetes.io/instance", "")
+    return ""

@@ -12,26 +12,24 @@ from ..meaning.symptoms import SymptomKind, kinds
 from .effect_kinds import Effect, EffectKind
 from .settings import Setting
 
-_UNKNOWN_DIRECTION, _BY_SURROUNDINGS = 0.7, 0.8
-"""The factors that reduce the weight of an uncertain match between a changed setting and a table row.
-
-The first applies if the direction of the change is unknown, because the setting was added or removed. The second
-applies if the row matches the words around the setting rather than its name.
-"""
+_UNKNOWN_DIRECTION_FACTOR = 0.7
+"""The share of a match that counts if a setting was added or removed, because its default value is unknown."""
+_CONTEXT_MATCH_FACTOR = 0.8
+"""The share of a match that counts if it relies on the words around a setting, which may describe something else."""
 
 
 class Mechanism(Value):
     """A way in which an effect of a change leads to symptoms. See `mechanisms.toml` for the fields.
 
     Attributes:
-        sure: How well the table row matches the effect, in [0, 1].
+        match_quality: How well the table row matches the effect, in [0, 1].
     """
 
-    brings: frozenset[SymptomKind] = Field(min_length=1)
+    causes: frozenset[SymptomKind] = Field(min_length=1)
     needs: frozenset[SymptomKind] = frozenset()
-    here: bool = False
-    slowly: bool = False
-    sure: float = 1.0
+    is_local: bool = False
+    is_gradual: bool = False
+    match_quality: float = 1.0
 
 
 class _SettingRow(Mechanism):
@@ -42,7 +40,7 @@ class _SettingRow(Mechanism):
 
 
 class _CodeRow(Mechanism):
-    does: tuple[EffectKind, ...] = Field(min_length=1)
+    effects: tuple[EffectKind, ...] = Field(min_length=1)
 
 
 class _Table(Value):
@@ -50,25 +48,25 @@ class _Table(Value):
     code: tuple[_CodeRow, ...]
 
     @model_validator(mode="after")
-    def _known(self) -> Self:
-        brought = {kind for row in (*self.setting, *self.code) for kind in row.brings | row.needs}
-        unknown = sorted(brought - frozenset(kinds()))
+    def _check_kinds(self) -> Self:
+        symptoms = {kind for row in (*self.setting, *self.code) for kind in row.causes | row.needs}
+        unknown = sorted(symptoms - frozenset(kinds()))
         if unknown:
             raise ValueError(f"{unknown[0]!r} is not a kind of symptom in symptoms.toml")
-        covered = {kind for row in self.code for kind in row.does} | {"setting", "inert"}
+        covered = {kind for row in self.code for kind in row.effects} | {"setting", "inert"}
         missing = [kind for kind in get_args(EffectKind) if kind not in covered]
         if missing:
-            raise ValueError(f"no [[code]] row says what {missing[0]!r} brings")
+            raise ValueError(f"no [[code]] row says what {missing[0]!r} causes")
         return self
 
 
 def mechanisms_of(effect: Effect) -> tuple[Mechanism, ...]:
     """Return every mechanism by which an effect can cause symptoms. The result is empty if no table row matches."""
     if effect.setting is not None:
-        rows = tuple(m for row in _table().setting if (m := _fitting(row, effect.setting)) is not None)
-        if rows or effect.kind == "setting":
-            return rows
-    return tuple(row for row in _table().code if effect.kind in row.does)
+        mechanisms = _setting_mechanisms(effect.setting)
+        if mechanisms or effect.kind == "setting":
+            return mechanisms
+    return tuple(row for row in _table().code if effect.kind in row.effects)
 
 
 @lru_cache(maxsize=1)
@@ -77,12 +75,35 @@ def _table() -> _Table:
     return load_toml(path, _Table)
 
 
-def _fitting(row: _SettingRow, setting: Setting) -> Mechanism | None:
-    named = [bool(setting.words & group) for group in row.has]
-    if setting.words & row.lacks or not any(named) or not all((setting.words | setting.around) & g for g in row.has):
-        return None
-    sure = 1.0 if all(named) else _BY_SURROUNDINGS
-    if setting.old is None or setting.new is None:
-        return row.updated({"sure": sure * _UNKNOWN_DIRECTION})
-    direction = "other" if setting.factor is None else "more" if setting.factor > 1 else "less"
-    return row.updated({"sure": sure}) if row.becomes in ("any", direction) else None
+def _setting_mechanisms(setting: Setting) -> tuple[Mechanism, ...]:
+    return tuple(
+        row.updated({"match_quality": _match_quality(row, setting)})
+        for row in _table().setting
+        if _matches_name(row, setting) and _matches_direction(row, setting)
+    )
+
+
+def _matches_name(row: _SettingRow, setting: Setting) -> bool:
+    """Return whether the setting has a word from each of the row's groups, and at least one of them is in its name."""
+    if setting.words & row.lacks:
+        return False
+    if not any(setting.words & group for group in row.has):
+        return False
+    all_words = setting.words | setting.context_words
+    return all(all_words & group for group in row.has)
+
+
+def _matches_direction(row: _SettingRow, setting: Setting) -> bool:
+    if row.becomes == "any" or setting.is_added_or_removed:
+        return True
+    if setting.factor is None:
+        return row.becomes == "other"
+    return row.becomes == ("more" if setting.factor > 1 else "less")
+
+
+def _match_quality(row: _SettingRow, setting: Setting) -> float:
+    name_suffices = all(setting.words & group for group in row.has)
+    quality = 1.0 if name_suffices else _CONTEXT_MATCH_FACTOR
+    if setting.is_added_or_removed:
+        return quality * _UNKNOWN_DIRECTION_FACTOR
+    return quality

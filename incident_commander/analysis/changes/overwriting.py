@@ -13,43 +13,47 @@ _ONE_RELEASE = timedelta(minutes=2)
 
 def later_releases(release: Change, changes: Iterable[Change]) -> list[Change]:
     """Return the releases of the same service that followed one, oldest first. A restart is not a release."""
-    own = (each for each in changes if each.kind == "deploy" and each.service == release.service)
-    later = (each for each in own if each.at > release.at + _ONE_RELEASE and not _deploys_the_same(each, release))
-    return sorted(later, key=lambda each: each.at)
+    deploys = (change for change in changes if change.kind == "deploy" and change.service == release.service)
+    later = (deploy for deploy in deploys if deploy.at > release.at + _ONE_RELEASE)
+    return sorted((deploy for deploy in later if not _is_same_release(deploy, release)), key=lambda deploy: deploy.at)
 
 
 def overwritten_release(later: Sequence[Change]) -> str:
     """Return a sentence that says which later releases a rollback undoes, or an empty string if there are none."""
-    made = [*dict.fromkeys(_by_and_at(each) for each in later)]
-    return f"This also undoes the later deployment{'s' * (len(made) > 1)} {listed(made)}." if made else ""
+    attributions = list(dict.fromkeys(map(_author_and_time, later)))
+    if not attributions:
+        return ""
+    noun = "deployment" if len(attributions) == 1 else "deployments"
+    return f"This also undoes the later {noun} {listed(attributions)}."
 
 
 def overwritten_setting(resource: Resource, setting: str, undone: Change, changes: Iterable[Change]) -> str:
     """Return a sentence that says whose later value is lost by undoing a change, or an empty string if none is."""
     current = resource.settings.get(setting, "")
-    later = [
-        each
-        for each in changes
-        if each.at > undone.at and each.call and each.call.resource == resource.id
-        and _value_set(each, setting) == current
-    ]  # fmt: skip
     if _value_set(undone, setting) in (None, current):
         return ""
-    latest = max(later, key=lambda each: each.at, default=None)
-    made = f" {_by_and_at(latest)}" if latest and latest.call and latest.call.name else ""
-    return f"This overwrites a later change{made}, which set {setting} to {setting_value(current)}."
+    of_resource = (change for change in changes if change.call and change.call.resource == resource.id)
+    later = (change for change in of_resource if change.at > undone.at and _value_set(change, setting) == current)
+    latest = max(later, key=lambda change: change.at, default=None)
+    attribution = f" {_author_and_time(latest)}" if latest and latest.call and latest.call.name else ""
+    return f"This overwrites a later change{attribution}, which set {setting} to {setting_value(current)}."
 
 
 def _value_set(change: Change, setting: str) -> str | None:
-    edits = change.call.edits if change.call and not change.call.error else ()
-    return next((each.after for each in edits if each.setting == setting), None)
+    """Return the value that a change gave to a setting, or None if it failed or did not touch the setting."""
+    if change.call is None or change.call.error:
+        return None
+    return next((edit.after for edit in change.call.edits if edit.setting == setting), None)
 
 
-def _deploys_the_same(one: Change, other: Change) -> bool:
-    """Return whether two reports are about one release. The detail of an ECS deployment begins with its definition."""
-    is_of_ecs = one.reference.startswith("ecs-svc/") and bool(one.detail)
-    return one.reference == other.reference or (is_of_ecs and one.detail.split(";")[0] == other.detail.split(";")[0])
+def _is_same_release(one: Change, other: Change) -> bool:
+    if one.reference == other.reference:
+        return True
+    # The detail of an ECS deployment begins with its task definition.
+    has_task_definition = one.reference.startswith("ecs-svc/") and bool(one.detail)
+    return has_task_definition and one.detail.split(";")[0] == other.detail.split(";")[0]
 
 
-def _by_and_at(change: Change) -> str:
-    return f"{f'by {change.author} ' if change.author else ''}at {change.at:%H:%M} UTC"
+def _author_and_time(change: Change) -> str:
+    time = f"at {change.at:%H:%M} UTC"
+    return f"by {change.author} {time}" if change.author else time

@@ -12,9 +12,11 @@ Activity = Literal["volume_work", "bulk_read", "probing", "rotation"]
 
 ANNOUNCED = 8.0
 """The natural log-odds that a problem ends by itself if announced work explains it."""
-_EARLIEST_SECONDS = 5400.0
+_MAX_NOTICE_SECONDS = 5400.0
+"""How long before an activity it may be announced. An older announcement is probably about other work."""
 _SLACK_SECONDS = 120.0
-_WORDS: dict[Activity, frozenset[str]] = {
+"""How long after an activity began it may still be announced."""
+_KEYWORDS: dict[Activity, frozenset[str]] = {
     "volume_work": word_set("snapshot snapshots backup backups vacuum reindex compaction"),
     "bulk_read": word_set("export exports backup backups dump migration copy archive restore replication"),
     "probing": word_set("penetration pentest pentesters probing probe"),
@@ -29,13 +31,23 @@ def announcement(
 
     `began` is in seconds since the epoch. If `service` is given, the change must belong to that service or mention it.
     """
-    fitting = [
+    announcements = [
         change
         for change in changes
-        if -_SLACK_SECONDS <= began - change.at.timestamp() <= _EARLIEST_SECONDS
-        and _WORDS[activity] & frozenset(re.findall(r"[a-z]+", change.summary.lower()))
-        and (
-            service is None or change.service == service or mentioned(change.summary + " " + change.detail, (service,))
-        )
+        if _is_timely(change, began) and _mentions_activity(change, activity) and _concerns(change, service)
     ]
-    return max(fitting, key=lambda change: change.at, default=None)
+    return max(announcements, key=lambda change: change.at, default=None)
+
+
+def _is_timely(change: Change, began: float) -> bool:
+    return -_SLACK_SECONDS <= began - change.at.timestamp() <= _MAX_NOTICE_SECONDS
+
+
+def _mentions_activity(change: Change, activity: Activity) -> bool:
+    return not _KEYWORDS[activity].isdisjoint(re.findall(r"[a-z]+", change.summary.lower()))
+
+
+def _concerns(change: Change, service: ServiceName | None) -> bool:
+    if service is None or change.service == service:
+        return True
+    return bool(mentioned(f"{change.summary} {change.detail}", (service,)))

@@ -1,54 +1,71 @@
 """Identifies the commit to revert when Argo CD or Flux manages the workload that caused an incident."""
 
 import re
+from itertools import chain
 
 from ...domain.cluster import Workload
 from ...domain.findings import Hypothesis
-from ...domain.telemetry import GitOps, Observations
+from ...domain.telemetry import Change, GitOps, Observations
 from .managers import gitops_of, managed_text, manager_in
 
 COMMIT = re.compile(r"[0-9a-f]{7,40}")
+SHORT_HASH_LENGTH = 12
+"""The number of characters of a commit hash that messages show."""
 _SAME_RELEASE_SECONDS = 600.0
+"""A pipeline and a cluster may both report a release. Reports that are at most this far apart count as one."""
+_UID_PREFIX_LENGTH = 7
+"""The number of characters of a workload's UID with which the reference of its rollout ends."""
 
 
-def revert_step(cause: Hypothesis, observations: Observations) -> str:
+def revert_step(cause: Hypothesis, telemetry: Observations) -> str:
     """Explain how to revert the change behind a cause in Git.
 
     Return an empty string if there is no such change or Git does not manage it.
     """
     if cause.change is None:
         return ""
-    own = [each for each in observations.changes if each.kind == "deploy" and each.service == cause.service]
-    named = [each.at for each in own if each.reference == cause.change]
-    # The pipeline and the cluster may both report the release.
-    same = [each for each in own if any(abs((each.at - at).total_seconds()) <= _SAME_RELEASE_SECONDS for at in named)]
-    same.sort(key=lambda each: each.reference != cause.change)
-    gitops = next((each.gitops for each in same if each.gitops), None) or _in_cluster(cause.change, observations)
+    reports = _reports_of_release(cause.change, cause.service, telemetry.changes)
+    gitops = next((report.gitops for report in reports if report.gitops), None)
+    gitops = gitops or _gitops_in_cluster(cause.change, telemetry)
     if gitops is None:
         return ""
-    reported = next((each.reference for each in same if COMMIT.fullmatch(each.reference)), "")
-    return revert_text(gitops.updated({"built_from": gitops.built_from or reported}), cause.service)
+    reported_commit = next((report.reference for report in reports if COMMIT.fullmatch(report.reference)), "")
+    return revert_text(gitops.updated({"built_from": gitops.built_from or reported_commit}), cause.service)
 
 
 def revert_text(gitops: GitOps, service: str) -> str:
     """Return two sentences that say which tool manages a service and what to revert."""
     managed = managed_text(manager_in(gitops), service)
+    commit = gitops.commit[:SHORT_HASH_LENGTH]
     place = f" in {gitops.repository}" if gitops.repository else ""
-    if gitops.commit and gitops.tool == "Argo CD":
-        return f"{managed} Revert commit {gitops.commit[:12]}{place}."
-    if gitops.commit:  # Flux moves on to later commits even if they change nothing that it manages
-        return f"{managed} Revert commit {gitops.commit[:12]}, or the latest earlier commit that changed {service}."
+    if commit and gitops.tool == "Argo CD":
+        return f"{managed} Revert commit {commit}{place}."
+    if commit:  # Flux moves on to later commits even if they change nothing that it manages
+        return f"{managed} Revert commit {commit}, or the latest earlier commit that changed {service}."
     if gitops.built_from:
-        return f"{managed} Revert commit {gitops.built_from[:12]}, from which the release was built."
+        return f"{managed} Revert commit {gitops.built_from[:SHORT_HASH_LENGTH]}, from which the release was built."
     return f"{managed} Revert the last commit that changed {service}."
 
 
-def _in_cluster(rollout: str, observations: Observations) -> GitOps | None:
-    """Return the GitOps manager of a rollout's workload.
+def _reports_of_release(reference: str, service: str, changes: tuple[Change, ...]) -> list[Change]:
+    """Return all reports of a release, beginning with those that have its reference."""
+    deploys = [change for change in changes if change.kind == "deploy" and change.service == service]
+    exact = [deploy for deploy in deploys if deploy.reference == reference]
+    others = [deploy for deploy in deploys if deploy.reference != reference and _coincides(deploy, exact)]
+    return exact + others
 
-    The rollout's reference ends with a prefix of the workload's UID.
-    """
-    uid = rollout.partition("-")[2]
-    workloads = (each for state in observations.clusters for found in state.objects.values() for each in found)
-    own = (each for each in workloads if isinstance(each, Workload) and uid and each.metadata.uid[:7] == uid)
-    return next(map(gitops_of, own), None)
+
+def _coincides(deploy: Change, others: list[Change]) -> bool:
+    return any(abs((deploy.at - other.at).total_seconds()) <= _SAME_RELEASE_SECONDS for other in others)
+
+
+def _gitops_in_cluster(rollout: str, telemetry: Observations) -> GitOps | None:
+    """Return the GitOps manager of the workload that a rollout's reference identifies."""
+    uid_prefix = rollout.partition("-")[2]
+    if not uid_prefix:
+        return None
+    for cluster in telemetry.clusters:
+        for each in chain.from_iterable(cluster.objects.values()):
+            if isinstance(each, Workload) and each.metadata.uid[:_UID_PREFIX_LENGTH] == uid_prefix:
+                return gitops_of(each)
+    return None

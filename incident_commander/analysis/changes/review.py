@@ -5,38 +5,40 @@ the content. Some keywords show that a change is harmless, and others connect it
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.telemetry import Change, Observations
-from ..call_graph import mentioned
 from ..meaning.symptoms import Symptom
 from ..vocabulary import word_set
 from .effects import is_rollout
+from .explanations import TOO_LITTLE_EVIDENCE
 from .failed_rollouts import failed_at_start
-from .reverting import revert_text
-from .suspicion import GUILTY, TOO_LITTLE, Suspicion, Trouble, left_over, suspicions
+from .in_effect import services_of
+from .problem import Trouble
+from .reverting import SHORT_HASH_LENGTH, revert_text
+from .scoring import MIN_BLAMED_SCORE, Suspicion
+from .suspicion import blamed_by_elimination, suspicions
 
-SUSPECT_SECONDS = 1800.0
+_MAX_AGE_SECONDS = 1800.0
 """A change that is older than this at the onset of the problem is not suspected."""
 _SUDDEN_SECONDS = 600.0
 """A change with no relevant keywords is blamed only for failures that began within this time after it."""
 _SLACK_SECONDS = 60.0
-_LEAST_STRENGTH, _STRENGTH_PER_NAT = 0.3, 0.2
-"""The parameters that convert the score of a blamed change to a strength in [0, 1].
-
-A change whose score is exactly `GUILTY` has `_LEAST_STRENGTH`. Each further unit of log-odds adds `_STRENGTH_PER_NAT`.
-"""
-_HARMLESS = word_set(
+"""A problem may appear to begin this long before its cause, because metrics are sampled."""
+_MIN_STRENGTH = 0.3
+"""The strength, in [0, 1], of a change whose score is just enough to blame it."""
+_STRENGTH_PER_LOG_ODDS = 0.2
+"""The strength that each further unit of a blamed change's score adds."""
+_MAX_QUOTED_KEYWORDS = 3
+_HARMLESS_WORDS = word_set(
     "docs doc readme typo comment comments copy copyright test tests lint format formatting css "
     "colour color style logo translation translations changelog ci rename imports docstring wording shutdown "
     "banner text label labels"
 )
-
-
-_TOUCHES: dict[FaultKind, frozenset[str]] = {
+_FAULT_KEYWORDS: dict[FaultKind, frozenset[str]] = {
     "connection_pool_exhaustion": word_set(
         "pool connection connections conn conns getconn session sessions transaction transactions max_size maxconns"
         " timeout idle lease acquire release cursor"
@@ -80,39 +82,22 @@ class Review:
     does: str = ""
 
 
-def review_changes(observations: Observations, trouble: Trouble, names: frozenset[ServiceName]) -> tuple[Review, ...]:
+def review_changes(telemetry: Observations, problem: Trouble, names: frozenset[ServiceName]) -> tuple[Review, ...]:
     """Assess whether each change caused the main suspect's problem. Return the most suspicious change first.
 
     Only the most likely change is blamed, and only if it is likely enough.
     """
-    suspected = suspicions(observations, trouble, names)
-    last = left_over(suspected, trouble)
-    ordered = sorted(suspected, key=lambda suspicion: (suspicion is not last, *_order(suspicion)))
-    reviews: list[Review] = []
-    for rank, suspicion in enumerate(ordered):
-        blamed = rank == 0 and (suspicion.blamed or suspicion is last)
-        reason = suspicion.reason
-        if suspicion is last:
-            reason = f"{reason.removesuffix(f' {TOO_LITTLE}')} No other recent change has any effect at run time."
-        if not blamed and suspicion.blamed:
-            reason += f" However, {ordered[0].applied.change.reference[:12]} explains the problem better."
-        if blamed and (gitops := (suspicion.applied.by or suspicion.applied.change).gitops):
-            reason += f" {revert_text(gitops, suspicion.applied.service)}"
-        deployed_there = suspicion.applied.certain and suspicion.applied.service == trouble.service
-        strength = min(1.0, _LEAST_STRENGTH + _STRENGTH_PER_NAT * max(0.0, suspicion.score - GUILTY))
-        strength, chain = (strength, suspicion.chain) if blamed else (float(deployed_there), ())
-        change, landed = suspicion.applied.change, suspicion.applied.service or None
-        reviews.append(Review(change, trouble.service, blamed, reason, strength, landed, chain, suspicion.effect.what))
-    return tuple(reviews)
-
-
-def _order(suspicion: Suspicion) -> tuple[bool, float]:
-    """Return a sort key that puts blamed changes first, highest score first.
-
-    Among the remaining changes, a change whose service is known comes before a change whose service was inferred.
-    """
-    sure = suspicion.applied.certain and suspicion.applied.change.kind != "flag"
-    return not suspicion.blamed, -suspicion.score if suspicion.blamed else -float(sure)
+    ranked = sorted(suspicions(telemetry, problem, names), key=_rank)
+    if only_candidate := blamed_by_elimination(ranked, problem):
+        cause = only_candidate
+        reason = cause.reason.removesuffix(f" {TOO_LITTLE_EVIDENCE}")
+        reason += " No other recent change has any effect at run time."
+    elif ranked and ranked[0].is_blamed:
+        cause = ranked[0]
+        reason = cause.reason
+    else:
+        return tuple(_unblamed_review(suspicion, problem, suspicion.reason) for suspicion in ranked)
+    return (_blamed_review(cause, problem, reason), *_other_reviews(ranked, cause, problem))
 
 
 def review_by_words(
@@ -127,11 +112,67 @@ def review_by_words(
         began: The onset of each service's own problem, in seconds since the epoch.
         faults: Each service's kind of fault, if known. A change must relate to the resource that the fault exhausts.
     """
-    return tuple(
-        Review(change, service, True, reason)
-        for change in sorted(changes, key=lambda c: c.at, reverse=True)
-        for service in ((change.service,) if change.service is not None else mentioned(change.summary, names))
-        if service in began and (reason := _why_blamed(change, service, faults.get(service, "unknown"), began[service]))
+    reviews = []
+    for change in sorted(changes, key=lambda change: change.at, reverse=True):
+        affected = [service for service in services_of(change, names) if service in began]
+        for service in affected:
+            reason = _why_blamed(change, service, fault=faults.get(service, "unknown"), onset=began[service])
+            if reason:
+                reviews.append(Review(change, service, blamed=True, reason=reason))
+    return tuple(reviews)
+
+
+def _rank(suspicion: Suspicion) -> tuple[int, float]:
+    """Return a sort key that puts blamed changes first, highest score first.
+
+    Among the remaining changes, those whose service is known come before flags and those whose service was inferred.
+    """
+    if suspicion.is_blamed:
+        return 0, -suspicion.score
+    if suspicion.applied.is_certain and suspicion.applied.change.kind != "flag":
+        return 1, 0.0
+    return 2, 0.0
+
+
+def _blamed_review(cause: Suspicion, problem: Trouble, reason: str) -> Review:
+    applied = cause.applied
+    if applied.trigger.gitops:
+        reason += f" {revert_text(applied.trigger.gitops, applied.service)}"
+    margin = max(0.0, cause.score - MIN_BLAMED_SCORE)
+    return Review(
+        change=applied.change,
+        service=problem.service,
+        blamed=True,
+        reason=reason,
+        strength=min(1.0, _MIN_STRENGTH + _STRENGTH_PER_LOG_ODDS * margin),
+        landed=applied.service or None,
+        chain=cause.chain,
+        does=cause.effect.description,
+    )
+
+
+def _other_reviews(ranked: list[Suspicion], cause: Suspicion, problem: Trouble) -> Iterator[Review]:
+    """Yield the reviews of all changes except the cause."""
+    for suspicion in ranked:
+        if suspicion is cause:
+            continue
+        reason = suspicion.reason
+        if suspicion.is_blamed:
+            reason += f" However, {cause.applied.change.reference[:SHORT_HASH_LENGTH]} explains the problem better."
+        yield _unblamed_review(suspicion, problem, reason)
+
+
+def _unblamed_review(suspicion: Suspicion, problem: Trouble, reason: str) -> Review:
+    applied = suspicion.applied
+    is_deployed_there = applied.is_certain and applied.service == problem.service
+    return Review(
+        change=applied.change,
+        service=problem.service,
+        blamed=False,
+        reason=reason,
+        strength=1.0 if is_deployed_there else 0.0,
+        landed=applied.service or None,
+        does=suspicion.effect.description,
     )
 
 
@@ -141,16 +182,23 @@ def _why_blamed(change: Change, service: ServiceName, fault: FaultKind, onset: f
     The text becomes part of the signed rollback plan.
     """
     age = onset - change.at.timestamp()
-    if change.kind == "scaling" or not -_SLACK_SECONDS <= age <= SUSPECT_SECONDS:
+    if change.kind == "scaling" or not -_SLACK_SECONDS <= age <= _MAX_AGE_SECONDS:
         return ""
     if failed_at_start(change, onset):
         return change.failure
     # The words in the name of an object or an image, such as `test/docs:ci-7`, do not describe the change.
-    said = frozenset(re.findall(r"[a-z]+", "" if is_rollout(change) or change.call else change.summary.lower()))
-    if said & _HARMLESS:
+    has_generated_summary = is_rollout(change) or change.call is not None
+    summary_words = set() if has_generated_summary else _words_in(change.summary)
+    if summary_words & _HARMLESS_WORDS:
         return ""
-    after = f"the problem of {service} began {max(age, 0) / 60:.0f} min after it"
-    content = said | frozenset(re.findall(r"[a-z]+", change.detail.lower()))
-    if touched := sorted(content & _TOUCHES.get(fault, frozenset())):
-        return f"{after}, and it changes what fails ({', '.join(touched[:3])})"
-    return after if fault in ("unknown", "bad_deploy") and age <= _SUDDEN_SECONDS else ""
+    timing = f"the problem of {service} began {max(age, 0) / 60:.0f} min after it"
+    keywords = sorted((summary_words | _words_in(change.detail)) & _FAULT_KEYWORDS.get(fault, frozenset()))
+    if keywords:
+        return f"{timing}, and it changes what fails ({', '.join(keywords[:_MAX_QUOTED_KEYWORDS])})"
+    if fault in ("unknown", "bad_deploy") and age <= _SUDDEN_SECONDS:
+        return timing
+    return ""
+
+
+def _words_in(text: str) -> set[str]:
+    return set(re.findall(r"[a-z]+", text.lower()))

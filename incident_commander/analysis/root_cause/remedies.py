@@ -7,10 +7,10 @@ to blame, the remediation depends on the kind of fault.
 
 import re
 
-from ...domain.findings import FaultKind, Hypothesis, Remediation
+from ...domain.findings import Defect, FaultKind, Hypothesis, Remediation
 from ...domain.telemetry import Change, ServiceKind
 
-_BY_FAULT: dict[FaultKind, Remediation] = {
+_REMEDY_BY_FAULT: dict[FaultKind, Remediation] = {
     "overload": "scale",
     "attack_traffic": "scale",
     "connection_pool_exhaustion": "scale",
@@ -45,15 +45,15 @@ _BY_FAULT: dict[FaultKind, Remediation] = {
 
 Locks and slow queries are not listed, because no kind of remediation covers ending a transaction or adding an index.
 """
-_STANDBY: frozenset[ServiceKind] = frozenset(("database", "cache", "queue", "storage"))
+_KINDS_WITH_STANDBY: frozenset[ServiceKind] = frozenset(("database", "cache", "queue", "storage"))
 """The kinds of service that recover by promoting a standby rather than by rescheduling instances."""
 _STORE_NAME = re.compile(r"(db|database|postgres|mysql|mongo|redis|memcached|cache|kafka|rabbitmq|queue|cassandra)\b")
 _ZONE = re.compile(r"availability.?zone|\b(zone|region|datacent(er|re))\b", re.IGNORECASE)
-_SETTINGS = re.compile(
+_SETTINGS_FILE = re.compile(
     r"\.(ya?ml|toml|ini|cfg|conf|properties|env|tf|tfvars|json|hcl|cnf|xml)$|(^|/)\.env[^/]*$|(^|/)(Corefile|Caddyfile)$|(^|/)(config|configs|conf)/"
 )
-_CODE = re.compile(r"\.(go|py|java|kt|scala|js|ts|jsx|tsx|rb|rs|c|cc|cpp|h|cs|php|ex|erl|swift|sql|proto|lua|sh)$")
-_LOST = re.compile(r"^\+.*\b(drop\s+(column|table)|truncate|delete\s+from)\b", re.IGNORECASE | re.MULTILINE)
+_CODE_FILE = re.compile(r"\.(go|py|java|kt|scala|js|ts|jsx|tsx|rb|rs|c|cc|cpp|h|cs|php|ex|erl|swift|sql|proto|lua|sh)$")
+_DATA_DELETION = re.compile(r"^\+.*\b(drop\s+(column|table)|truncate|delete\s+from)\b", re.IGNORECASE | re.MULTILINE)
 
 
 def remedy_for(
@@ -67,32 +67,55 @@ def remedy_for(
         behind_flag: Whether the change is controlled by a feature flag that was switched on.
     """
     if cause.defect is not None:
-        if cause.defect.rollout:
-            return "rollback"
-        if any(each.action == "restore_setting" for each in cause.defect.cures[:1]):
-            return "config-revert"
-        if cause.fault == "quota_exhaustion":
-            return "scale"  # the team's own quota or capacity
-        if cause.fault == "service_down":
-            return None  # Kubernetes already restarts what crashes
-        return _BY_FAULT.get(cause.fault)
+        return _remedy_for_defect(cause.defect, cause.fault)
     if change is not None:
-        if change.kind == "flag" or behind_flag:
-            return "feature-flag-disable"
-        if _LOST.search(change.detail):
-            return "roll-forward"
-        return "config-revert" if settings_only(change) else "rollback"
-    stores = kind in _STANDBY or (kind == "unknown" and _STORE_NAME.search(cause.service.lower()) is not None)
-    if (cause.fault == "node_failure" and stores) or (cause.fault == "disk_full" and stores and kind != "queue"):
+        return _remedy_for_change(change, behind_flag=behind_flag)
+    if _needs_failover(cause, kind):
         return "failover"
-    if cause.fault == "node_failure" and any(e.signal == "logs" and _ZONE.search(e.what) for e in cause.evidence):
-        # Nothing can be rescheduled if the whole zone is down.
-        return "failover"
-    return _BY_FAULT.get(cause.fault)
+    return _REMEDY_BY_FAULT.get(cause.fault)
 
 
 def settings_only(change: Change) -> bool:
     """Return whether a change affects only configuration and no code."""
     if not change.files:
         return change.kind == "config"
-    return all(_SETTINGS.search(path) and not _CODE.search(path) for path in change.files)
+    return all(_SETTINGS_FILE.search(path) and not _CODE_FILE.search(path) for path in change.files)
+
+
+def _remedy_for_defect(defect: Defect, fault: FaultKind) -> Remediation | None:
+    if defect.rollout:
+        return "rollback"
+    if defect.cures and defect.cures[0].action == "restore_setting":
+        return "config-revert"
+    if fault == "quota_exhaustion":
+        return "scale"  # the team's own quota or capacity
+    if fault == "service_down":
+        return None  # Kubernetes already restarts what crashes
+    return _REMEDY_BY_FAULT.get(fault)
+
+
+def _remedy_for_change(change: Change, *, behind_flag: bool) -> Remediation:
+    if change.kind == "flag" or behind_flag:
+        return "feature-flag-disable"
+    if _DATA_DELETION.search(change.detail):
+        return "roll-forward"
+    return "config-revert" if settings_only(change) else "rollback"
+
+
+def _needs_failover(cause: Hypothesis, kind: ServiceKind) -> bool:
+    if cause.fault == "disk_full":
+        return _has_standby(cause.service, kind) and kind != "queue"
+    if cause.fault == "node_failure":
+        # Nothing can be rescheduled if the whole zone is down.
+        return _has_standby(cause.service, kind) or _logs_mention_zone(cause)
+    return False
+
+
+def _has_standby(service: str, kind: ServiceKind) -> bool:
+    if kind == "unknown":
+        return _STORE_NAME.search(service.lower()) is not None
+    return kind in _KINDS_WITH_STANDBY
+
+
+def _logs_mention_zone(cause: Hypothesis) -> bool:
+    return any(evidence.signal == "logs" and _ZONE.search(evidence.what) for evidence in cause.evidence)

@@ -185,7 +185,7 @@ def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
     """Yield the changes, nearest to the onset first. A deployed commit is listed with its deployment."""
     changes = reading.telemetry.changes
     placed = changes_in_effect(changes, reading.names)
-    entries = [(each.at, each.service, change) for each in placed for change in (each.by, each.change) if change]
+    entries = [(each.at, each.service, change) for each in placed for change in (each.activated_by, each.change) if change]
     known = {id(change) for _, _, change in entries}
     others = [(each.at.timestamp(), each.service, each) for each in changes if id(each) not in known]
     ordered = sorted((*entries, *others), key=lambda each: abs(each[0] - onset.timestamp()))

@@ -83,13 +83,13 @@ def test_what_moves_renames_tells_or_tests_does_nothing(diff: str, path: str) ->
 def test_a_fifth_more_weighs_less_than_ten_times_less() -> None:
     little = effects_of(commit("-  size: 50000\n+  size: 60000", "cache.yaml"))[0]
     much = effects_of(commit("-  size: 50000\n+  size: 5000", "cache.yaml"))[0]
-    assert little.force < 0.25 < 1.0 == much.force
+    assert little.weight < 0.25 < 1.0 == much.weight
 
 
 @pytest.mark.parametrize(("to", "most"), [("v1.2.4", 0.1), ("v1.3.0", 0.3), ("v2.0.0", 0.7)])
 def test_a_dependency_weighs_by_the_step_of_its_version(to: str, most: float) -> None:
     (effect,) = effects_of(commit(f"@@ go.mod @@\n-\texample.org/lib v1.2.3\n+\texample.org/lib {to}", "go.mod"))
-    assert (effect.kind, effect.force) == ("dependency", most)
+    assert (effect.kind, effect.weight) == ("dependency", most)
 
 
 def test_a_commit_without_a_diff_is_judged_by_its_message_and_files() -> None:
@@ -100,7 +100,7 @@ def test_a_commit_without_a_diff_is_judged_by_its_message_and_files() -> None:
 
 @pytest.mark.parametrize(("old", "new"), [("  if n < 4 {", "  if n < STEPS {"), ("  send('orders')", "  send(ORDERS)")])
 def test_a_value_that_only_gets_a_name_weighs_little(old: str, new: str) -> None:
-    assert max(e.force for e in effects_of(commit(f"@@ a.go @@\n-{old}\n+{new}", "a.go"))) < 0.25
+    assert max(e.weight for e in effects_of(commit(f"@@ a.go @@\n-{old}\n+{new}", "a.go"))) < 0.25
 
 
 def test_the_flags_that_new_code_asks_for_are_known() -> None:

@@ -2,8 +2,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from incident_commander.analysis.changes.amounts import amount_of
 from incident_commander.analysis.changes.diffs import read_diff
-from incident_commander.analysis.changes.settings import Setting, amount_of, option_changed, settings_in, words_of
+from incident_commander.analysis.changes.settings import Setting, option_changed, settings_in, words_of
 
 
 def changed(old: str, new: str, path: str = "services/shop/config.yaml", above: str = "") -> Setting:
@@ -39,7 +40,7 @@ def test_the_factor_of_a_setting_is_that_of_its_amounts(old: str, new: str, fact
 def test_a_setting_is_named_by_its_words_and_by_what_it_stands_in() -> None:
     setting = changed("    max: 200", "    max: 20", above="  threads:")
     assert "max" in setting.words
-    assert "thread" in setting.around
+    assert "thread" in setting.context_words
 
 
 def test_a_value_without_a_name_takes_that_of_the_line_above() -> None:

@@ -49,7 +49,7 @@ async def test_reported_deploys_get_their_diffs_in_the_live_environment(tmp_path
             (change,) = await environment.changes.changes(Window(start=NOON, end=NOON + timedelta(hours=1)))
             states = sources.seen()
             await sources.close()
-    assert effects_of(change)[0].what == "lowers size from 50 to 5"
+    assert effects_of(change)[0].description == "lowers size from 50 to 5"
     assert [(each.name, each.state) for each in states] == [("repositories", "ok")]
 
 

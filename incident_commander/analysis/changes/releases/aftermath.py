@@ -1,195 +1,124 @@
-"""Compares services before and after each release to find where and when requests began to fail or slow down.
+"""Scores how well a release explains where and when requests began to fail or slow down.
 
 This detects a release whose instances look healthy but return wrong results or send bad requests. It also
 works when no old instances are left to compare with.
 """
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
-from functools import lru_cache
 
 import numpy as np
 
 from ....domain.base import ServiceName
-from ....domain.telemetry import FloatArray, MetricSeries, from_epoch
+from ....domain.telemetry import from_epoch
 from ...call_graph import CallGraph
 from ...clues import SLIGHT, Clue
 from .cohorts import Release
-from .differences import ENOUGH_MINUTES, old_ones_suffer
-from .measures import MINUTE, Measure, between, measure_of
+from .differences import old_instances_exceed
+from .measures import MINUTE, Thresholds
+from .regressions import WINDOW_MINUTES, Regression
 
-_ITSELF, _ITS_CALLER, _ITS_CALLEE, _NEARBY = 1.0, 0.7, 0.6, 0.15
-"""How well a release explains a problem, depending on where the problem is.
-
-The values apply to the released service, to its callers, to its dependencies and to any other service.
-"""
-_OLD_ONES_TOO = 0.3
+_SAME_SERVICE_FIT = 1.0
+"""How well a release explains a regression in the released service, in [0, 1]."""
+_CALLER_FIT = 0.7
+"""How well a release explains a regression in a caller, which may have received wrong results."""
+_CALLEE_FIT = 0.6
+"""How well a release explains a regression in a dependency, which may have received bad requests."""
+_UNRELATED_FIT = 0.15
+"""How well a release explains a regression anywhere else. It is not zero, because some calls may be unknown."""
+_OLD_INSTANCES_FACTOR = 0.3
 """The factor that reduces a release's score if its old instances have the same problem."""
-_LATER_STEP = 0.8
+_OLD_INSTANCES_DIVISOR = 3
+"""The old instances have the same problem if they reach a third of the regression's level."""
+_LATER_STEP_FACTOR = 0.8
 """The factor that reduces a release's score if the problem began only at a later rollout step."""
-_PROMPT_SECONDS, _FADES_SECONDS = 90.0, 300.0
-"""The time limits for matching a problem with a rollout step.
-
-A step usually shows in the metrics within `_PROMPT_SECONDS`. The score of a later problem decays with the time constant
-`_FADES_SECONDS`.
-"""
-_STARTS_SECONDS = 30.0
-"""How long an instance may serve requests before its rollout step is reported as finished."""
-_FAILURES, _ADDED_MS, _TIMES_SLOWER = (0.005, 0.05), (8.0, 100.0), (1.5, 4.0)
-"""The (negligible, conclusive) thresholds for an increase.
-
-The pairs apply to the failure rate, to the added milliseconds of latency, and to the factor by which latency grew.
-"""
-_TIMES_BUSIER = (1.3, 3.0)
-_LOOKS_AHEAD = 6
-"""The number of samples used to measure the size of a problem, counted from its start."""
-_HALF, _MOSTLY = 0.52, 0.75
-"""Two thresholds on the share of abnormal samples. At the first, a problem is lasting. The second is conclusive."""
-_LATENCY = 0.5
+_LATENCY_WEIGHT = 0.5
 """The weight of slow requests relative to failed requests. It is lower because latency is noisier."""
+_MIN_STRENGTH = SLIGHT / 2
+"""Weaker evidence is not worth reporting."""
+
+_PROMPT_SECONDS = 90.0
+"""The time within which a rollout step usually shows in the metrics."""
+_DECAY_SECONDS = 300.0
+"""The time constant with which the score of a later regression decays."""
+_EARLY_SECONDS = 30.0
+"""How long an instance may serve requests before its rollout step is reported as finished."""
+_CPU_RATIO = Thresholds(normal=1.3, conclusive=3.0)
+"""The thresholds for the factor by which a service's CPU use grew after its release."""
+_CPU_PERIOD_SECONDS = 12 * MINUTE
+"""The period after a release in which CPU use is measured. It is long enough that start-up does not dominate."""
 
 
-@dataclass(frozen=True, slots=True)
-class Harm:
-    """A lasting increase in the failure rate or latency of requests.
+def aftermath(release: Release, regressions: Sequence[Regression], graph: CallGraph) -> tuple[Clue, ...]:
+    """Return evidence that a release explains the location and timing of the regressions.
 
-    Attributes:
-        observer: The service whose metric shows the increase.
-        last_good, onset: The times of the last normal and first abnormal sample, in seconds since the epoch.
-        level: The value above which a sample is abnormal.
-        size: How clear the increase is, in [0, 1].
+    The regressions that began first have the most weight.
     """
-
-    observer: ServiceName
-    measure: Measure
-    last_good: float
-    onset: float
-    before: float
-    after: float
-    level: float
-    size: float
-
-    @property
-    def service(self) -> ServiceName:
-        """The service that receives the requests."""
-        return self.measure.callee or self.observer
-
-
-def harms_around(releases: Sequence[Release], metrics: tuple[MetricSeries, ...], graph: CallGraph) -> tuple[Harm, ...]:
-    """Return the problems that began around the releases, except problems that are explained by a dependency."""
-    found = [
-        replace(harm, measure=replace(harm.measure, callee=graph.callee_in(series) or harm.measure.callee))
-        for series, harm in _harms(metrics, releases[0].minutes, releases[0].began)
-    ]
-    deepest = []
-    for harm in found:
-        below = frozenset(graph.dependencies(harm.service))
-        if not any(
-            other.service in below
-            and other.measure.kind in (harm.measure.kind, "failures")
-            and other.last_good <= harm.onset
-            and other.size >= harm.size / 2
-            and harm.service not in graph.dependencies(other.service)
-            for other in found
-        ):
-            deepest.append(harm)
-    return tuple(deepest)
-
-
-def aftermath(release: Release, harms: Sequence[Harm], graph: CallGraph) -> tuple[Clue, ...]:
-    """Return evidence that a release explains the location and timing of the problems.
-
-    The problems that began first have the most weight.
-    """
-    if not harms:
+    if not regressions:
         return ()
-    largest = max(harm.size for harm in harms)
-    first = min(harm.onset for harm in harms if harm.size >= largest / 2)
-    by_service: dict[tuple[ServiceName, str], list[Harm]] = {}
-    for harm in harms:
-        by_service.setdefault((harm.service, harm.measure.kind), []).append(harm)
-    weights, fits, shown = [], [], []
-    for same in by_service.values():
-        size = max(harm.size for harm in same)
-        harm = min((each for each in same if each.size >= size / 2), key=lambda each: (each.onset, -each.size))
-        weight = size**2 * (_LATENCY if harm.measure.kind == "latency" else 1.0)
-        weights.append(weight / (1.0 + max(0.0, harm.onset - first) / _FADES_SECONDS))
-        fits.append(_place(release, same, graph) * _time(release, harm))
-        shown.append(harm)
-    parts = np.array(weights) * fits
-    strength = largest * float(parts.sum() / sum(weights))
-    harm = shown[int(parts.argmax())]
-    if strength < SLIGHT / 2:
+    first_onset = _first_large(regressions).onset
+    groups = _by_service_and_kind(regressions)
+    weights = [_weight(group, first_onset) for group in groups]
+    fits = [_location_fit(release, group, graph) * _timing_fit(release, _first_large(group)) for group in groups]
+    weighted_fits = np.array(weights) * fits
+    largest_size = max(regression.size for regression in regressions)
+    strength = largest_size * float(weighted_fits.sum() / sum(weights))
+    if strength < _MIN_STRENGTH:
         return ()
-    return (Clue("metrics", _sentence(release, harm), strength, harm.onset), *_busier(release, strength))
+    best_explained = _first_large(groups[int(weighted_fits.argmax())])
+    clue = Clue("metrics", _describe(release, best_explained), strength, best_explained.onset)
+    return (clue, *_higher_cpu_use(release, strength))
 
 
-def only_affected(release: Release, harms: Sequence[Harm]) -> bool:
-    """Return whether the released service has a problem that also affects its old instances."""
-    return _shared(release, [harm for harm in harms if release.service in (harm.service, harm.observer)])
+def affects_old_instances(release: Release, regressions: Sequence[Regression]) -> bool:
+    """Return whether the released service observes one of the regressions on its old instances too."""
+    for regression in regressions:
+        if regression.observer != release.service:
+            continue
+        level = max(regression.threshold, regression.after / _OLD_INSTANCES_DIVISOR)
+        if old_instances_exceed(release, regression.measure, level=level, since=regression.onset):
+            return True
+    return False
 
 
-@lru_cache(maxsize=2)
-def _harms(metrics: tuple[MetricSeries, ...], minutes: range, began: float) -> tuple[tuple[MetricSeries, Harm], ...]:
-    """Return every increase since shortly before the first release.
-
-    The result is cached, because all agents need it.
-    """
-    return tuple((series, harm) for series in metrics if (harm := _harm(series, minutes, began)))
+def _by_service_and_kind(regressions: Sequence[Regression]) -> list[list[Regression]]:
+    groups: defaultdict[tuple[ServiceName, str], list[Regression]] = defaultdict(list)
+    for regression in regressions:
+        groups[regression.service, regression.measure.kind].append(regression)
+    return list(groups.values())
 
 
-def _harm(series: MetricSeries, minutes: range, began: float) -> Harm | None:
-    measure = measure_of([series])
-    if measure is None or not measure.is_of_requests:
-        return None
-    values = measure.by_minute(series, minutes)
-    times, values = MINUTE * np.array(minutes)[~np.isnan(values)], values[~np.isnan(values)]
-    usual = values[times <= began]
-    if usual.size < ENOUGH_MINUTES:
-        return None
-    before, high = (float(each) for each in np.quantile(usual, (0.5, 0.75)))
-    least = _FAILURES[0] if measure.kind == "failures" else _ADDED_MS[0]
-    level = max(2.0 * before, 1.5 * high, before + least)
-    start = _start(values, before, level)
-    is_bad = values[start:] > level
-    # Latency that is normal again came from instances that were warming up.
-    recent = is_bad[-_LOOKS_AHEAD:].any() if measure.kind == "failures" else is_bad[-ENOUGH_MINUTES:].mean() > 0.5
-    if not start or not recent:
-        return None
-    after = float(np.median(values[start:][is_bad]))
-    if measure.kind == "failures":
-        size = between(after - high, *_FAILURES)
-    else:
-        size = min(between(after - high, *_ADDED_MS), between(after / max(high, 1e-9), *_TIMES_SLOWER))
-    # Replacing an instance can disturb requests for a minute or two.
-    size *= min(1.0, (int(is_bad.sum()) - 1) / ENOUGH_MINUTES) * min(1.0, float(is_bad.mean()) / _MOSTLY)
-    around = float(times[start - 1]), float(times[start])
-    return Harm(series.service, measure, *around, before, after, level, size) if size > 0 else None
+def _first_large(regressions: Sequence[Regression]) -> Regression:
+    """Return the earliest regression that is at least half as large as the largest."""
+    largest_size = max(regression.size for regression in regressions)
+    large = (regression for regression in regressions if regression.size >= largest_size / 2)
+    return min(large, key=lambda regression: (regression.onset, -regression.size))
 
 
-def _start(values: FloatArray, before: float, level: float) -> int:
-    """Return the index after which most values exceed `level`, or 0 if there is none. This uses a CUSUM (Page 1954)."""
-    gain = np.cumsum((values > level)[::-1] - _HALF)[::-1]
-    start = int(gain.argmax())
-    if gain[start] <= 0:
-        return 0
-    # A small blip just before a large step is not its start.
-    ahead = values[start : start + _LOOKS_AHEAD]
-    return start + int((ahead > max(level, before + (float(np.median(ahead)) - before) / 3)).argmax())
+def _weight(group: list[Regression], first_onset: float) -> float:
+    """Return how important it is to explain a group of regressions. Large and early ones matter most."""
+    first = _first_large(group)
+    weight = max(regression.size for regression in group) ** 2
+    if first.measure.kind == "latency":
+        weight *= _LATENCY_WEIGHT
+    lag_seconds = max(0.0, first.onset - first_onset)
+    return weight / (1.0 + lag_seconds / _DECAY_SECONDS)
 
 
-def _place(release: Release, same: Sequence[Harm], graph: CallGraph) -> float:
-    """Score how well the release's position in the call graph explains the given problems, all in one service."""
-    released, affected = release.service, same[0].service
-    shared = _OLD_ONES_TOO if _shared(release, [harm for harm in same if harm.observer == released]) else 1.0
+def _location_fit(release: Release, group: list[Regression], graph: CallGraph) -> float:
+    """Score how well the release's position in the call graph explains regressions that are all in one service."""
+    affected = group[0].service
+    discount = _OLD_INSTANCES_FACTOR if affects_old_instances(release, group) else 1.0
     # A problem that only the caller sees, and the called service does not, lies with the caller.
-    if released == affected or all(harm.observer == released for harm in same):
-        return _ITSELF * shared
-    if released in graph.dependencies(affected):
-        return _ITS_CALLER if _was_called(release, min(harm.onset for harm in same)) else _NEARBY
-    if affected in graph.callees.get(released, ()):
-        return _ITS_CALLEE * shared
-    return _NEARBY
+    only_released_service_sees_it = all(regression.observer == release.service for regression in group)
+    if release.service == affected or only_released_service_sees_it:
+        return _SAME_SERVICE_FIT * discount
+    if release.service in graph.dependencies(affected):
+        onset = min(regression.onset for regression in group)
+        return _CALLER_FIT if _was_called(release, onset) else _UNRELATED_FIT
+    if affected in graph.callees.get(release.service, ()):
+        return _CALLEE_FIT * discount
+    return _UNRELATED_FIT
 
 
 def _was_called(release: Release, since: float) -> bool:
@@ -197,54 +126,64 @@ def _was_called(release: Release, since: float) -> bool:
 
     A service that received no requests cannot have returned wrong results.
     """
-    own = [each for each in release.cohorts if each.measure.is_of_requests and each.measure.callee is None]
-    during = (release.times >= since) & (release.times < since + _LOOKS_AHEAD * MINUTE)
-    return not own or any(not np.isnan(rows[:, during]).all() for each in own for rows in (each.new, each.old))
+    incoming = release.incoming_request_cohorts
+    if not incoming:
+        return True
+    period = (release.times >= since) & (release.times < since + WINDOW_MINUTES * MINUTE)
+    values = np.concatenate([rows for cohorts in incoming for rows in (cohorts.new, cohorts.old)])
+    return not np.isnan(values[:, period]).all()
 
 
-def _busier(release: Release, fit: float) -> Iterator[Clue]:
+def _timing_fit(release: Release, regression: Regression) -> float:
+    """Score how closely the start of a regression matches the time of a rollout step, in [0, 1]."""
+    if regression.onset <= release.began:
+        return 0.0
+    first_step, *later_steps = release.steps
+    later_fits = [_step_fit(step, regression) * _LATER_STEP_FACTOR for step in later_steps]
+    return max([_step_fit(first_step, regression), *later_fits])
+
+
+def _step_fit(step: float, regression: Regression) -> float:
+    early_seconds = max(0.0, step - regression.onset)
+    late_seconds = max(0.0, regression.last_good + MINUTE - step - _PROMPT_SECONDS)
+    # Half of the score decays quickly and half slowly, so that a delayed effect keeps some credit.
+    promptness = (np.exp(-late_seconds / MINUTE) + np.exp(-late_seconds / _DECAY_SECONDS)) / 2
+    return float(np.exp(-early_seconds / _EARLY_SECONDS) * promptness)
+
+
+def _higher_cpu_use(release: Release, fit: float) -> Iterator[Clue]:
     """Yield evidence if the released service uses more CPU than before its release.
 
     This can happen, for example, because its callers retry their requests.
     """
-    times, first = release.times, release.steps[0]
-    periods = (times <= release.began, (times > first + MINUTE) & (times <= first + 2 * _LOOKS_AHEAD * MINUTE))
-    for cohorts in [each for each in release.cohorts if each.measure.kind == "cpu"][:1]:
-        rows, text = np.concatenate((cohorts.new, cohorts.old)), cohorts.measure.text
-        if not any(np.isnan(rows[:, period]).all() for period in periods):
-            before, after = (float(np.nanmedian(rows[:, period])) for period in periods)
-            if before > 0 and (strength := between(after / before, *_TIMES_BUSIER)):
-                what = f"The CPU use of {release.service} rose from {text(before)} to {text(after)} after its release."
-                yield Clue("metrics", what, SLIGHT * fit * strength, first)
+    cpu = next((cohorts for cohorts in release.cohorts if cohorts.measure.kind == "cpu"), None)
+    if cpu is None:
+        return
+    times = release.times
+    first_step = release.steps[0]
+    values = np.concatenate((cpu.new, cpu.old))
+    values_before = values[:, times <= release.began]
+    values_after = values[:, (times > first_step + MINUTE) & (times <= first_step + _CPU_PERIOD_SECONDS)]
+    if np.isnan(values_before).all() or np.isnan(values_after).all():
+        return
+    before = float(np.nanmedian(values_before))
+    after = float(np.nanmedian(values_after))
+    strength = _CPU_RATIO.strength(after / before) if before > 0 else 0.0
+    if strength:
+        rise = f"from {cpu.measure.text(before)} to {cpu.measure.text(after)}"
+        sentence = f"The CPU use of {release.service} rose {rise} after its release."
+        yield Clue("metrics", sentence, SLIGHT * fit * strength, first_step)
 
 
-def _shared(release: Release, harms: Sequence[Harm]) -> bool:
-    return any(
-        old_ones_suffer(release, each.measure.kind, each.measure.callee, each.onset, max(each.level, each.after / 3))
-        for each in harms
-        if each.observer == release.service
-    )
-
-
-def _time(release: Release, harm: Harm) -> float:
-    """Score how closely the start of a problem matches the time of a rollout step, in [0, 1]."""
-    fits = [0.0]
-    for at in release.steps:
-        if harm.onset > release.began:
-            early = max(0.0, at - harm.onset) / _STARTS_SECONDS
-            late = max(0.0, harm.last_good + MINUTE - at - _PROMPT_SECONDS)
-            fit = np.exp(-early) * (np.exp(-late / MINUTE) + np.exp(-late / _FADES_SECONDS)) / 2
-            fits.append(float(fit) * (1.0 if at == release.steps[0] else _LATER_STEP))
-    return max(fits)
-
-
-def _sentence(release: Release, harm: Harm) -> str:
-    measure = harm.measure
-    requests = f"requests from {harm.observer} to {harm.service}" if measure.callee else f"requests to {harm.service}"
-    step = max((at for at in release.steps if at <= harm.onset), default=release.steps[0])
-    what = "failure rate" if measure.kind == "failures" else "latency"
+def _describe(release: Release, regression: Regression) -> str:
+    measure = regression.measure
+    name = "failure rate" if measure.kind == "failures" else "latency"
+    requests = f"requests to {regression.service}"
+    if measure.callee:
+        requests = f"requests from {regression.observer} to {regression.service}"
+    step = max((at for at in release.steps if at <= regression.onset), default=release.steps[0])
     return (
-        f"The {what} of {requests} rose from {measure.text(harm.before)} to {measure.text(harm.after)} at "
-        f"{from_epoch(harm.onset):%H:%M} UTC. New instances of {release.service} started at "
+        f"The {name} of {requests} rose from {measure.text(regression.before)} to {measure.text(regression.after)} at "
+        f"{from_epoch(regression.onset):%H:%M} UTC. New instances of {release.service} started at "
         f"{from_epoch(step):%H:%M} UTC."
     )

@@ -7,25 +7,29 @@ from ....domain.telemetry import Change, Observations
 from ...call_graph import CallGraph
 from ...clues import SLIGHT, STRONG, SUPPORTING, Clue
 from ...first_symptoms import FirstSymptoms
-from .aftermath import aftermath, harms_around, only_affected
+from .aftermath import affects_old_instances, aftermath
 from .cohorts import releases_in
 from .differences import differences, is_compared
+from .regressions import regressions_around
 
-_BLAMED = 0.35
+_MIN_BLAMED_SUPPORT = 0.35
 """The minimum evidence score at which the most likely release is blamed."""
 RIVAL = 0.75
 """A release is also a possible cause if it has at least this share of the best release's evidence score."""
-_CLEAR_LEAD = 0.4
+_CONCLUSIVE_MARGIN = 0.4
 """The evidence is conclusive if a release's score exceeds all other scores by this margin."""
-_SURE = 0.5
+_MIN_CERTAINTY = 0.5
 """A blamed release is marked as doubtful if its certainty is below this value."""
-_INHERITED = 0.4
+_INHERITED_FACTOR = 0.4
 """The factor that reduces a release's evidence score if another release may have caused its symptoms.
 
 It applies if the release became unhealthy after another release did, or at the same time as the release of a
 dependency.
 """
-_TOGETHER_SECONDS = 90.0
+_SIMULTANEOUS_SECONDS = 90.0
+"""Onsets that are at most this far apart count as simultaneous, because metrics are compared minute by minute."""
+_DIFFERENCE_WEIGHTS = (1.0, SLIGHT, SLIGHT)
+"""The weights of the clearest differences. The later ones are low, because one defect usually shows in many metrics."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,66 +75,74 @@ class JudgedRelease:
     def onset(self) -> float:
         """When the release began to have an effect, in seconds since the epoch."""
         clues = (*self.differences[:1], *self.aftermath[:1])
-        return max(clues, key=lambda clue: clue.strength).at or 0.0 if clues else self.change.at.timestamp()
+        if not clues:
+            return self.change.at.timestamp()
+        return max(clues, key=lambda clue: clue.strength).at or 0.0
 
 
-def judge_releases(observations: Observations, graph: CallGraph, first: FirstSymptoms) -> tuple[JudgedRelease, ...]:
+def judge_releases(telemetry: Observations, graph: CallGraph, first: FirstSymptoms) -> tuple[JudgedRelease, ...]:
     """Return the releases around an incident, the likeliest cause first. At most one is blamed.
 
     A release that began clearly after the first symptoms is left out.
     """
-    releases = [each for each in releases_in(observations, graph) if not first.precede(each.change)]
+    releases = [release for release in releases_in(telemetry, graph) if not first.precede(release.change)]
     if not releases:
         return ()
-    harms = harms_around(releases, observations.metrics, graph)
-    alone = [
+    regressions = regressions_around(releases, telemetry.metrics, graph)
+    measured = [
         JudgedRelease(
-            each.change,
-            each.service,
-            _graded(differences(each)),
-            aftermath(each, harms, graph),
-            only_affected(each, harms),
-            is_compared(each),
+            change=release.change,
+            service=release.service,
+            differences=_clearest(differences(release)),
+            aftermath=aftermath(release, regressions, graph),
+            is_shared=affects_old_instances(release, regressions),
+            is_compared=is_compared(release),
         )
-        for each in releases
+        for release in releases
     ]
-    best, *others = sorted((_among(each, alone, graph) for each in alone), key=lambda each: -each.support)
-    if best.support < _BLAMED:
-        return (best, *others)
-    lead = min(1.0, (best.support - max((each.support for each in others), default=0.0)) / _CLEAR_LEAD)
-    certainty = min(1.0, best.support) * (1.0 + lead) / 2
-    return (
-        replace(best, certainty=certainty, is_blamed=True, is_doubtful=certainty < _SURE),
-        *(
-            replace(each, certainty=certainty * each.support / best.support, is_doubtful=True)
-            if each.support >= RIVAL * best.support
-            else each
-            for each in others
-        ),
-    )
+    discounted = [_discount_inherited_symptoms(release, measured, graph) for release in measured]
+    return _blame_first(sorted(discounted, key=lambda release: -release.support))
 
 
-def _graded(clues: tuple[Clue, ...]) -> tuple[Clue, ...]:
-    """Return the three clearest differences between the new and the old instances.
-
-    The second and third get little weight, because a single defect usually shows in many metrics.
-    """
+def _clearest(clues: tuple[Clue, ...]) -> tuple[Clue, ...]:
+    """Return the clearest distinct differences, weighted by their rank."""
     distinct = {clue.what: clue for clue in clues}.values()
-    grades = zip(distinct, (1.0, SLIGHT, SLIGHT), strict=False)
-    return tuple(replace(clue, strength=grade * clue.strength) for clue, grade in grades)
+    weighted = zip(distinct, _DIFFERENCE_WEIGHTS, strict=False)
+    return tuple(replace(clue, strength=weight * clue.strength) for clue, weight in weighted)
 
 
-def _among(release: JudgedRelease, every: list[JudgedRelease], graph: CallGraph) -> JudgedRelease:
+def _discount_inherited_symptoms(
+    release: JudgedRelease, releases: list[JudgedRelease], graph: CallGraph
+) -> JudgedRelease:
     """Return the release, with its evidence reduced if another release may have caused its symptoms."""
-    below = graph.dependencies(release.service)
-    for other in every:
+    dependencies = graph.dependencies(release.service)
+    for other in releases:
         lag = release.onset - other.onset
-        came_first = lag > _TOGETHER_SECONDS or (other.service in below and lag >= -_TOGETHER_SECONDS)
-        if (
-            came_first
-            and other.fit >= SUPPORTING * release.fit
-            and other.difference >= max(SUPPORTING, RIVAL * release.difference)
-        ):
-            weaker = tuple(replace(clue, strength=_INHERITED * clue.strength) for clue in release.differences)
+        came_first = lag > _SIMULTANEOUS_SECONDS
+        is_simultaneous_dependency = other.service in dependencies and lag >= -_SIMULTANEOUS_SECONDS
+        if (came_first or is_simultaneous_dependency) and _has_comparable_evidence(other, release):
+            weaker = tuple(replace(clue, strength=_INHERITED_FACTOR * clue.strength) for clue in release.differences)
             return replace(release, differences=weaker)
     return release
+
+
+def _has_comparable_evidence(other: JudgedRelease, release: JudgedRelease) -> bool:
+    return other.fit >= SUPPORTING * release.fit and other.difference >= max(SUPPORTING, RIVAL * release.difference)
+
+
+def _blame_first(ranked: list[JudgedRelease]) -> tuple[JudgedRelease, ...]:
+    """Blame the first release if the evidence is strong enough, and mark its close rivals as doubtful."""
+    best, *others = ranked
+    if best.support < _MIN_BLAMED_SUPPORT:
+        return tuple(ranked)
+    second_support = others[0].support if others else 0.0
+    margin = min(1.0, (best.support - second_support) / _CONCLUSIVE_MARGIN)
+    # A tie with the second release halves the certainty.
+    certainty = min(1.0, best.support) * (1.0 + margin) / 2
+    judged = [replace(best, certainty=certainty, is_blamed=True, is_doubtful=certainty < _MIN_CERTAINTY)]
+    for other in others:
+        if other.support >= RIVAL * best.support:
+            judged.append(replace(other, certainty=certainty * other.support / best.support, is_doubtful=True))
+        else:
+            judged.append(other)
+    return tuple(judged)

@@ -4,23 +4,39 @@ The values measure something that a release can make worse, such as failures, la
 """
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, NamedTuple
 
 import numpy as np
 
 from ....domain.base import ServiceName
 from ....domain.telemetry import FloatArray, MetricSeries
 from ....domain.texts.wording import metric_text
-from ...meaning.metric_kinds import meaning_of, milliseconds, words_in
+from ...meaning.metric_kinds import Meaning, meaning_of, milliseconds, words_in
 from ...words import amount
 
 MINUTE = 60.0
-_OF_THE_MACHINE = frozenset(("node", "host", "machine"))
-_SLOWEST_IN_SECONDS = 2.0
+_MACHINE_WORDS = frozenset(("node", "host", "machine"))
+_MAX_LATENCY_IN_SECONDS = 2.0
 """A latency without a unit is read as seconds if its median is below this value, and otherwise as milliseconds."""
+_MAX_USAGE_RATIO = 1.5
+"""A usage that is called a percentage is read as a ratio up to this value, because a ratio can exceed 1 a little."""
+EPSILON = 1e-9
+"""A lower bound on a divisor that may be zero."""
 
 MeasureKind = Literal["failures", "events", "latency", "cpu", "memory"]
 """The kinds of measure. `failures` is a share of requests, and `events` is any other error count, such as restarts."""
+
+
+class Thresholds(NamedTuple):
+    """The value up to which a difference is normal variation, and the value from which it is conclusive evidence."""
+
+    normal: float
+    conclusive: float
+
+    def strength(self, value: float) -> float:
+        """Return the position of a value between the thresholds on a logarithmic scale, in [0, 1]."""
+        position = np.log(max(value, self.normal) / self.normal) / np.log(self.conclusive / self.normal)
+        return float(np.clip(position, 0.0, 1.0))
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,13 +62,11 @@ class Measure:
         return self.kind in ("failures", "latency")
 
     def by_minute(self, series: MetricSeries, minutes: range) -> FloatArray:
-        """Return the converted mean for each of the given minutes since the epoch, or NaN for a minute
-        without samples.
-        """
-        at = np.ceil(series.timestamps / MINUTE).astype(np.int64) - minutes.start
-        kept = (at >= 0) & (at < len(minutes)) & np.isfinite(series.values)
-        counts = np.bincount(at[kept], minlength=len(minutes))
-        sums = np.bincount(at[kept], series.values[kept], minlength=len(minutes))
+        """Return the converted mean for each of the given minutes since the epoch, or NaN if it has no samples."""
+        columns = np.ceil(series.timestamps / MINUTE).astype(np.int64) - minutes.start
+        usable = (columns >= 0) & (columns < len(minutes)) & np.isfinite(series.values)
+        counts = np.bincount(columns[usable], minlength=len(minutes))
+        sums = np.bincount(columns[usable], series.values[usable], minlength=len(minutes))
         return np.where(counts > 0, self.offset + self.scale * sums / np.maximum(counts, 1), np.nan)
 
     def text(self, value: float) -> str:
@@ -60,41 +74,48 @@ class Measure:
         return amount(round(value, 4), self.unit)
 
 
-def measure_of(several: list[MetricSeries], callee: ServiceName | None = None) -> Measure | None:
+def measure_of(instances: list[MetricSeries], callee: ServiceName | None = None) -> Measure | None:
     """Return the conversion for one metric of one service, or None if the metric is irrelevant to releases.
 
     Args:
         callee: The dependency that the series measure, if known. Otherwise it is taken from a metric name that ends in
             `_to_<dependency>`.
     """
-    first = several[0]
-    own, _, called = first.metric.partition("_to_")
-    callee = callee or (ServiceName(called) if called else None)
-    meaning, name = meaning_of(own, first.unit), metric_text(own)
-    values = np.concatenate([each.values[np.isfinite(each.values)] for each in several])
-    if not values.size or not _OF_THE_MACHINE.isdisjoint(words_in(own)):
+    unit = instances[0].unit
+    metric, _, callee_in_name = instances[0].metric.partition("_to_")
+    if not callee and callee_in_name:
+        callee = ServiceName(callee_in_name)
+    values = np.concatenate([series.values[np.isfinite(series.values)] for series in instances])
+    if not values.size or not _MACHINE_WORDS.isdisjoint(words_in(metric)):
         return None
-    whole = meaning.capacity(first.unit, float(values.max()))
-    if meaning.kind == "availability" and whole:
-        return Measure(name, "failures", callee, "ratio", -1.0 / whole, 1.0)
+
+    name = metric_text(metric)
+    meaning = meaning_of(metric, unit)
+    full_scale = meaning.capacity(unit, float(values.max()))
+    if meaning.kind == "availability" and full_scale:
+        return Measure(name, "failures", callee, "ratio", scale=-1.0 / full_scale, offset=1.0)
+    if meaning.kind == "errors" and full_scale:
+        return Measure(name, "failures", callee, "ratio", scale=1.0 / full_scale)
     if meaning.kind == "errors":
-        return (
-            Measure(name, "failures", callee, "ratio", 1.0 / whole)
-            if whole
-            else Measure(name, "events", callee, first.unit)
-        )
+        return Measure(name, "events", callee, unit)
     if meaning.kind == "latency":
-        guessed = 1000.0 if np.median(values) < _SLOWEST_IN_SECONDS else 1.0
-        return Measure(name, "latency", callee, "ms", milliseconds(1.0, first.unit) or guessed)
+        return Measure(name, "latency", callee, "ms", scale=_milliseconds_per_unit(unit, values))
     if meaning.kind == "saturation" and meaning.resource in ("cpu", "memory"):
-        kind: MeasureKind = "cpu" if meaning.resource == "cpu" else "memory"
-        # The use of a resource can exceed its request, so the largest value does not tell the scale.
-        whole = meaning.capacity(first.unit, float(np.median(values)))
-        whole = 100.0 if "percent" in words_in(own) and float(values.max()) > 1.5 else whole
-        return Measure(name, kind, None, "ratio", 1.0 / whole) if whole else Measure(name, kind, None, first.unit)
+        return _usage_measure(metric, unit, meaning, values)
     return None
 
 
-def between(value: float, none: float, full: float) -> float:
-    """Return the position of a value between two bounds on a logarithmic scale, in [0, 1]."""
-    return float(np.clip(np.log(max(value, none) / none) / np.log(full / none), 0.0, 1.0))
+def _milliseconds_per_unit(unit: str, values: FloatArray) -> float:
+    guess = 1000.0 if np.median(values) < _MAX_LATENCY_IN_SECONDS else 1.0
+    return milliseconds(1.0, unit) or guess
+
+
+def _usage_measure(metric: str, unit: str, meaning: Meaning, values: FloatArray) -> Measure:
+    kind: MeasureKind = "cpu" if meaning.resource == "cpu" else "memory"
+    # The use of a resource can exceed its request, so the largest value does not show the scale.
+    full_scale = meaning.capacity(unit, float(np.median(values)))
+    if "percent" in words_in(metric) and float(values.max()) > _MAX_USAGE_RATIO:
+        full_scale = 100.0
+    if full_scale:
+        return Measure(metric_text(metric), kind, callee=None, unit="ratio", scale=1.0 / full_scale)
+    return Measure(metric_text(metric), kind, callee=None, unit=unit)

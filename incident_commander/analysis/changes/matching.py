@@ -1,0 +1,192 @@
+"""Compares one effect of a change with a problem's symptoms, error messages and metrics."""
+
+from dataclasses import dataclass, replace
+from typing import NamedTuple
+
+from ...domain.base import ServiceName
+from ...domain.telemetry import Change
+from ..meaning.symptoms import Symptom, SymptomKind, telling
+from .effect_kinds import Effect, EffectKind
+from .in_effect import ChangeInEffect
+from .mechanisms import Mechanism, mechanisms_of
+from .problem import PROMPT_SECONDS, Trouble
+
+MAX_MENTIONS = 2
+"""The number of mentions that count as evidence. Further names usually come from the same error message."""
+MIN_CLEAR_STRENGTH = 0.5
+"""The strength, in [0, 1], from which a symptom is clear enough to rely on by itself."""
+_MIN_SYMPTOM_STRENGTH = 0.25
+"""A weaker symptom may be noise, so it is neither quoted nor used to date the problem."""
+_MISSING_SYMPTOM_FACTOR = 0.4
+"""The share of a fit that counts if none of the symptoms that the mechanism needs was observed."""
+_OTHER_SERVICE_FACTOR = 0.5
+"""The share of a symptom that counts outside the failing and the changed service, where it may be a side effect."""
+_MIN_CHAIN_SPECIFICITY = 0.55
+"""A less specific kind of symptom accompanies most problems, so it is left out of the chain of symptoms."""
+_MAX_CHAIN_LENGTH = 3
+"""The number of symptoms that are quoted for a change, which keeps its explanation short."""
+_MIN_PATH_LENGTH = 7
+"""A shorter path would appear in error messages by chance."""
+_MIN_WORD_LENGTH = 6
+"""A shorter plain word would appear in error messages by chance."""
+_MIN_IDENTIFIER_LENGTH = 5
+"""The same limit for a name with digits or punctuation, which is more distinctive than a plain word."""
+_VALUE_TOLERANCE = 0.01
+"""The share by which a metric may differ from a setting's value and still count as equal to it."""
+_EPSILON = 1e-9
+_VAGUE_EFFECTS: frozenset[EffectKind] = frozenset(("unseen", "logic", "dependency", "condition"))
+"""The kinds of effect that can cause almost any symptom."""
+
+
+@dataclass(frozen=True, slots=True)
+class SymptomMatch:
+    """How well an effect explains the symptoms.
+
+    Attributes:
+        mechanism: The mechanism that explains them best, or None if none explains any.
+        fit: The share of the symptoms that the effect explains, in [0, 1].
+        symptoms: The symptoms that the mechanism explains.
+        has_mechanisms: Whether the effect is known to cause any symptoms, observed or not.
+    """
+
+    mechanism: Mechanism | None = None
+    fit: float = 0.0
+    symptoms: tuple[Symptom, ...] = ()
+    has_mechanisms: bool = True
+
+
+class Mentions(NamedTuple):
+    """The number of distinctive names from a change that appear in errors, and a sentence about the best one."""
+
+    number: int = 0
+    sentence: str = ""
+
+
+def match_symptoms(applied: ChangeInEffect, effect: Effect, problem: Trouble) -> SymptomMatch:
+    """Return how well an effect in one service explains the symptoms."""
+    match = _best_match(mechanisms_of(effect), problem, applied.service)
+    is_prompt_and_local = applied.service == problem.service and problem.onset - applied.at <= PROMPT_SECONDS
+    if effect.kind == "unseen" and is_prompt_and_local and _service_is_failing(problem):
+        # A change of unknown content can cause any failure of its own service, and the resource use that follows.
+        return replace(match, fit=max(match.fit, 1.0))
+    return match
+
+
+def onset_of(match: SymptomMatch, effect: Effect, problem: Trouble) -> float:
+    """Return the onset of the symptoms that an effect could have caused, or of any symptom if none matches.
+
+    If the effect can cause almost any symptom, the result is never later than the start of the whole problem.
+    """
+    symptoms = match.symptoms or problem.symptoms
+    onsets = [each.onset for each in symptoms if each.signal == "metrics" and each.strength >= MIN_CLEAR_STRENGTH]
+    if not onsets:
+        onsets = [each.onset for each in symptoms if each.strength >= _MIN_SYMPTOM_STRENGTH]
+    earliest = min(onsets, default=problem.onset)
+    return min(earliest, problem.onset) if effect.kind in _VAGUE_EFFECTS else earliest
+
+
+def symptom_chain(match: SymptomMatch, changed_service: ServiceName) -> tuple[Symptom, ...]:
+    """Return the clearest symptom of each kind, in time order. Kinds that say little about the cause are omitted."""
+
+    def clearest_first(symptom: Symptom) -> tuple[bool, bool, float, float]:
+        return symptom.signal != "metrics", symptom.service != changed_service, -symptom.strength, symptom.onset
+
+    def most_informative_first(symptom: Symptom) -> tuple[float, float, str]:
+        return -telling(symptom.kind) * symptom.strength, symptom.onset, symptom.text
+
+    specific = [symptom for symptom in match.symptoms if telling(symptom.kind) >= _MIN_CHAIN_SPECIFICITY]
+    specific.sort(key=clearest_first)
+    # In reverse order, the clearest symptom of a kind replaces the others.
+    by_kind = {symptom.kind: symptom for symptom in reversed(specific)}
+    chain = sorted(by_kind.values(), key=most_informative_first)[:_MAX_CHAIN_LENGTH]
+    return tuple(sorted(chain, key=lambda symptom: (symptom.onset, symptom.signal != "metrics", symptom.text)))
+
+
+def mentions_in_errors(change: Change, effect: Effect, problem: Trouble) -> Mentions:
+    """Find the names from a change in error messages. A changed file in a stack trace is the strongest evidence."""
+    for path in change.files:
+        folder_and_file = "/".join(path.lower().split("/")[-2:])
+        if len(folder_and_file) >= _MIN_PATH_LENGTH and problem.errors_mention(folder_and_file):
+            return Mentions(MAX_MENTIONS, f"The errors mention {folder_and_file}.")
+    names = [name for name in effect.names if _is_distinctive(name) and problem.errors_mention(name)]
+    if not names:
+        return Mentions()
+    # Identifiers are better evidence than plain words, and long names are better than short ones.
+    best = min(names, key=lambda name: (name.isalpha(), -len(name), name))
+    return Mentions(min(len(names), MAX_MENTIONS), f"The errors mention {best!r}.")
+
+
+def metric_follows_setting(effect: Effect, problem: Trouble) -> bool:
+    """Return whether a metric moved from the setting's old value to its new value."""
+    setting = effect.setting
+    if setting is None or setting.old is None or setting.new is None:
+        return False
+    try:
+        old = float(setting.old.strip("\"'"))
+        new = float(setting.new.strip("\"'"))
+    except ValueError:
+        return False
+    return old != new and any(_moved_between(symptom, old, new) for symptom in problem.symptoms)
+
+
+def is_failure(symptom: Symptom) -> bool:
+    """Return whether a symptom is a metric that shows errors or lost availability."""
+    return symptom.deviation is not None and symptom.deviation.meaning.kind in ("errors", "availability")
+
+
+def _best_match(mechanisms: tuple[Mechanism, ...], problem: Trouble, changed_service: ServiceName) -> SymptomMatch:
+    weights = _symptom_weights(problem, changed_service)
+    total_weight = sum(weights.values())
+    if not total_weight:
+        # There are no symptoms that could contradict the effect.
+        return SymptomMatch(mechanisms[0] if mechanisms else None, fit=1.0, has_mechanisms=bool(mechanisms))
+    best = SymptomMatch(has_mechanisms=bool(mechanisms))
+    for mechanism in mechanisms:
+        explained = [symptom for symptom in problem.symptoms if _explains(mechanism, symptom, changed_service)]
+        kinds = {symptom.kind for symptom in explained}
+        share = sum(weight for kind, weight in weights.items() if kind in kinds) / total_weight
+        fit = share * mechanism.match_quality
+        if mechanism.needs and kinds.isdisjoint(mechanism.needs):
+            fit *= _MISSING_SYMPTOM_FACTOR
+        if fit > best.fit:
+            best = SymptomMatch(mechanism, fit, _without_noise(explained))
+    return best
+
+
+def _symptom_weights(problem: Trouble, changed_service: ServiceName) -> dict[SymptomKind, float]:
+    """Return the weight of each kind of symptom. Clear, specific symptoms near the problem's origin weigh most."""
+    weights: dict[SymptomKind, float] = {}
+    for symptom in problem.symptoms:
+        weight = symptom.strength * telling(symptom.kind)
+        if symptom.service not in (problem.service, changed_service):
+            weight *= _OTHER_SERVICE_FACTOR
+        weights[symptom.kind] = max(weight, weights.get(symptom.kind, 0.0))
+    return weights
+
+
+def _explains(mechanism: Mechanism, symptom: Symptom, changed_service: ServiceName) -> bool:
+    if mechanism.is_local and symptom.service != changed_service:
+        return False
+    return symptom.kind in mechanism.causes
+
+
+def _without_noise(symptoms: list[Symptom]) -> tuple[Symptom, ...]:
+    return tuple(symptom for symptom in symptoms if symptom.strength >= _MIN_SYMPTOM_STRENGTH)
+
+
+def _service_is_failing(problem: Trouble) -> bool:
+    local_symptoms = (symptom for symptom in problem.symptoms if symptom.service == problem.service)
+    return any(symptom.kind == "errors" or is_failure(symptom) for symptom in local_symptoms)
+
+
+def _is_distinctive(name: str) -> bool:
+    return len(name) >= (_MIN_WORD_LENGTH if name.isalpha() else _MIN_IDENTIFIER_LENGTH)
+
+
+def _moved_between(symptom: Symptom, old: float, new: float) -> bool:
+    if symptom.deviation is None:
+        return False
+    excursion = symptom.deviation.excursion
+    began_at_old = abs(excursion.baseline - old) <= _VALUE_TOLERANCE * abs(old)
+    ended_at_new = abs(excursion.latest - new) <= _VALUE_TOLERANCE * max(abs(new), _EPSILON)
+    return began_at_old and ended_at_new
