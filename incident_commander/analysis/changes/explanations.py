@@ -3,7 +3,7 @@
 from ...domain.telemetry import from_epoch
 from ..meaning.symptoms import Symptom
 from .in_effect import ChangeInEffect
-from .problem import PROMPT_SECONDS, SLACK_SECONDS, Trouble
+from .problem import PROMPT_SECONDS, SLACK_SECONDS, Problem
 
 TOO_LITTLE_EVIDENCE = "There is too little evidence that it is the cause."
 
@@ -34,7 +34,7 @@ def came_later(applied: ChangeInEffect, onset: float, symptoms: tuple[Symptom, .
     return f"{sentence} {first_symptom.text}"
 
 
-def why_unseen_change_is_not_blamed(applied: ChangeInEffect, problem: Trouble) -> str:
+def why_unseen_change_is_not_blamed(applied: ChangeInEffect, problem: Problem) -> str:
     """Explain why a change with unknown content is not blamed. Only its service or its timing can rule it out."""
     if applied.service != problem.service:
         return f"It took effect in {applied.service}, but the problem starts in {problem.service}."

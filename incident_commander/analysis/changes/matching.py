@@ -9,7 +9,7 @@ from ..meaning.symptoms import Symptom, SymptomKind, telling
 from .effect_kinds import Effect, EffectKind
 from .in_effect import ChangeInEffect
 from .mechanisms import Mechanism, mechanisms_of
-from .problem import PROMPT_SECONDS, Trouble
+from .problem import PROMPT_SECONDS, Problem
 
 MAX_MENTIONS = 2
 """The number of mentions that count as evidence. Further names usually come from the same error message."""
@@ -62,7 +62,7 @@ class Mentions(NamedTuple):
     sentence: str = ""
 
 
-def match_symptoms(applied: ChangeInEffect, effect: Effect, problem: Trouble) -> SymptomMatch:
+def match_symptoms(applied: ChangeInEffect, effect: Effect, problem: Problem) -> SymptomMatch:
     """Return how well an effect in one service explains the symptoms."""
     match = _best_match(mechanisms_of(effect), problem, applied.service)
     is_prompt_and_local = applied.service == problem.service and problem.onset - applied.at <= PROMPT_SECONDS
@@ -72,7 +72,7 @@ def match_symptoms(applied: ChangeInEffect, effect: Effect, problem: Trouble) ->
     return match
 
 
-def onset_of(match: SymptomMatch, effect: Effect, problem: Trouble) -> float:
+def onset_of(match: SymptomMatch, effect: Effect, problem: Problem) -> float:
     """Return the onset of the symptoms that an effect could have caused, or of any symptom if none matches.
 
     If the effect can cause almost any symptom, the result is never later than the start of the whole problem.
@@ -102,7 +102,7 @@ def symptom_chain(match: SymptomMatch, changed_service: ServiceName) -> tuple[Sy
     return tuple(sorted(chain, key=lambda symptom: (symptom.onset, symptom.signal != "metrics", symptom.text)))
 
 
-def mentions_in_errors(change: Change, effect: Effect, problem: Trouble) -> Mentions:
+def mentions_in_errors(change: Change, effect: Effect, problem: Problem) -> Mentions:
     """Find the names from a change in error messages. A changed file in a stack trace is the strongest evidence."""
     for path in change.files:
         folder_and_file = "/".join(path.lower().split("/")[-2:])
@@ -116,7 +116,7 @@ def mentions_in_errors(change: Change, effect: Effect, problem: Trouble) -> Ment
     return Mentions(min(len(names), MAX_MENTIONS), f"The errors mention {best!r}.")
 
 
-def metric_follows_setting(effect: Effect, problem: Trouble) -> bool:
+def metric_follows_setting(effect: Effect, problem: Problem) -> bool:
     """Return whether a metric moved from the setting's old value to its new value."""
     setting = effect.setting
     if setting is None or setting.old is None or setting.new is None:
@@ -134,7 +134,7 @@ def is_failure(symptom: Symptom) -> bool:
     return symptom.deviation is not None and symptom.deviation.meaning.kind in ("errors", "availability")
 
 
-def _best_match(mechanisms: tuple[Mechanism, ...], problem: Trouble, changed_service: ServiceName) -> SymptomMatch:
+def _best_match(mechanisms: tuple[Mechanism, ...], problem: Problem, changed_service: ServiceName) -> SymptomMatch:
     weights = _symptom_weights(problem, changed_service)
     total_weight = sum(weights.values())
     if not total_weight:
@@ -153,7 +153,7 @@ def _best_match(mechanisms: tuple[Mechanism, ...], problem: Trouble, changed_ser
     return best
 
 
-def _symptom_weights(problem: Trouble, changed_service: ServiceName) -> dict[SymptomKind, float]:
+def _symptom_weights(problem: Problem, changed_service: ServiceName) -> dict[SymptomKind, float]:
     """Return the weight of each kind of symptom. Clear, specific symptoms near the problem's origin weigh most."""
     weights: dict[SymptomKind, float] = {}
     for symptom in problem.symptoms:
@@ -174,7 +174,7 @@ def _without_noise(symptoms: list[Symptom]) -> tuple[Symptom, ...]:
     return tuple(symptom for symptom in symptoms if symptom.strength >= _MIN_SYMPTOM_STRENGTH)
 
 
-def _service_is_failing(problem: Trouble) -> bool:
+def _service_is_failing(problem: Problem) -> bool:
     local_symptoms = (symptom for symptom in problem.symptoms if symptom.service == problem.service)
     return any(symptom.kind == "errors" or is_failure(symptom) for symptom in local_symptoms)
 

@@ -22,14 +22,14 @@ _MAX_ROUTINE_ERROR_GROWTH = 2
 
 
 @dataclass(frozen=True, slots=True)
-class Trouble:
+class Problem:
     """The problem against which changes are assessed.
 
     Attributes:
         service: The service in which the problem starts.
-        said: The text of error logs, failed spans and stack traces, in lower case.
-        usual: The text of normal logs and spans, including logs from before the problem, in lower case.
-        otherwise: How well causes other than changes explain the problem, in [0, 1].
+        error_text: The text of error logs, failed spans and stack traces, in lower case.
+        normal_text: The text of normal logs and spans, including logs from before the problem, in lower case.
+        other_cause_strength: How well causes other than changes explain the problem, in [0, 1].
         onset: When the service left its normal range, in seconds since the epoch.
         now: The time of the analysis, in seconds since the epoch.
         releases: The measured evidence about releases, most likely cause first.
@@ -38,9 +38,9 @@ class Trouble:
     symptoms: tuple[Symptom, ...]
     service: ServiceName
     graph: CallGraph
-    said: str
-    usual: str
-    otherwise: float
+    error_text: str
+    normal_text: str
+    other_cause_strength: float
     onset: float
     now: float
     releases: tuple[JudgedRelease, ...] = ()
@@ -49,10 +49,10 @@ class Trouble:
     def errors_mention(self, text: str) -> bool:
         """Return whether a text appears in the errors, but not in normal logs and spans."""
         text = text.lower()
-        return text in self.said and text not in self.usual
+        return text in self.error_text and text not in self.normal_text
 
 
-def text_said(telemetry: Observations, since: float) -> tuple[str, str]:
+def error_and_normal_text(telemetry: Observations, since: float) -> tuple[str, str]:
     """Return the text of error logs and failed spans since a given time, and the text of all other logs and spans."""
     error_lines: list[str] = []
     normal_lines: list[str] = []

@@ -17,7 +17,7 @@ from .effects import is_rollout
 from .explanations import TOO_LITTLE_EVIDENCE
 from .failed_rollouts import failed_at_start
 from .in_effect import services_of
-from .problem import Trouble
+from .problem import Problem
 from .reverting import SHORT_HASH_LENGTH, revert_text
 from .scoring import MIN_BLAMED_SCORE, Suspicion
 from .suspicion import blamed_by_elimination, suspicions
@@ -82,7 +82,7 @@ class Review:
     does: str = ""
 
 
-def review_changes(telemetry: Observations, problem: Trouble, names: frozenset[ServiceName]) -> tuple[Review, ...]:
+def review_changes(telemetry: Observations, problem: Problem, names: frozenset[ServiceName]) -> tuple[Review, ...]:
     """Assess whether each change caused the main suspect's problem. Return the most suspicious change first.
 
     Only the most likely change is blamed, and only if it is likely enough.
@@ -134,7 +134,7 @@ def _rank(suspicion: Suspicion) -> tuple[int, float]:
     return 2, 0.0
 
 
-def _blamed_review(cause: Suspicion, problem: Trouble, reason: str) -> Review:
+def _blamed_review(cause: Suspicion, problem: Problem, reason: str) -> Review:
     applied = cause.applied
     if applied.trigger.gitops:
         reason += f" {revert_text(applied.trigger.gitops, applied.service)}"
@@ -151,7 +151,7 @@ def _blamed_review(cause: Suspicion, problem: Trouble, reason: str) -> Review:
     )
 
 
-def _other_reviews(ranked: list[Suspicion], cause: Suspicion, problem: Trouble) -> Iterator[Review]:
+def _other_reviews(ranked: list[Suspicion], cause: Suspicion, problem: Problem) -> Iterator[Review]:
     """Yield the reviews of all changes except the cause."""
     for suspicion in ranked:
         if suspicion is cause:
@@ -162,7 +162,7 @@ def _other_reviews(ranked: list[Suspicion], cause: Suspicion, problem: Trouble) 
         yield _unblamed_review(suspicion, problem, reason)
 
 
-def _unblamed_review(suspicion: Suspicion, problem: Trouble, reason: str) -> Review:
+def _unblamed_review(suspicion: Suspicion, problem: Problem, reason: str) -> Review:
     applied = suspicion.applied
     is_deployed_there = applied.is_certain and applied.service == problem.service
     return Review(

@@ -25,7 +25,7 @@ from .matching import (
     onset_of,
     symptom_chain,
 )
-from .problem import LATE_SECONDS, PROMPT_SECONDS, SLACK_SECONDS, SOON_SECONDS, Trouble
+from .problem import LATE_SECONDS, PROMPT_SECONDS, SLACK_SECONDS, SOON_SECONDS, Problem
 from .releases.judging import JudgedRelease
 
 MIN_BLAMED_SCORE = 1.0
@@ -152,7 +152,7 @@ class _Evidence:
     location_weight: float
 
 
-def score_effect(applied: ChangeInEffect, effect: Effect, problem: Trouble) -> Suspicion:
+def score_effect(applied: ChangeInEffect, effect: Effect, problem: Problem) -> Suspicion:
     """Score one effect of a change in one service. What was reported or measured overrides what the diff suggests."""
     location_weight = _location_weight(applied.service, problem)
     verdict = (
@@ -172,7 +172,7 @@ def score_effect(applied: ChangeInEffect, effect: Effect, problem: Trouble) -> S
     )
 
 
-def _failed_rollout_verdict(applied: ChangeInEffect, problem: Trouble) -> _Verdict | None:
+def _failed_rollout_verdict(applied: ChangeInEffect, problem: Problem) -> _Verdict | None:
     change = applied.change
     if applied.service != problem.service or not failed_at_start(change, problem.onset):
         return None
@@ -181,13 +181,13 @@ def _failed_rollout_verdict(applied: ChangeInEffect, problem: Trouble) -> _Verdi
     return _Verdict(_FAILED_ROLLOUT_SCORE, f"{full_stop(change.summary)} {as_sentence(change.failure)}")
 
 
-def _has_failing_dependency(problem: Trouble) -> bool:
+def _has_failing_dependency(problem: Problem) -> bool:
     dependencies = problem.graph.dependencies(problem.service)
     clear_symptoms = (symptom for symptom in problem.symptoms if symptom.strength >= MIN_CLEAR_STRENGTH)
     return any(symptom.service in dependencies and is_failure(symptom) for symptom in clear_symptoms)
 
 
-def _measured_verdict(applied: ChangeInEffect, effect: Effect, problem: Trouble) -> _Verdict | None:
+def _measured_verdict(applied: ChangeInEffect, effect: Effect, problem: Problem) -> _Verdict | None:
     """Return a verdict if the measurements of the change's release are decisive."""
     release = next((release for release in problem.releases if release.change == applied.trigger), None)
     if release is None or not applied.is_certain:
@@ -229,7 +229,7 @@ def _inert_verdict(effect: Effect) -> _Verdict | None:
     return _Verdict(_INERT_SCORE, f"It {effect.description}, so it is unlikely to be the cause.")
 
 
-def _content_verdict(applied: ChangeInEffect, effect: Effect, problem: Trouble, location_weight: float) -> _Verdict:
+def _content_verdict(applied: ChangeInEffect, effect: Effect, problem: Problem, location_weight: float) -> _Verdict:
     """Compare what the change does with the symptoms and the errors."""
     match = match_symptoms(applied, effect, problem)
     onset = onset_of(match, effect, problem)
@@ -257,7 +257,7 @@ def _content_verdict(applied: ChangeInEffect, effect: Effect, problem: Trouble, 
     return _plausible_verdict(applied, effect, evidence, score)
 
 
-def _total_score(applied: ChangeInEffect, effect: Effect, problem: Trouble, evidence: _Evidence) -> float:
+def _total_score(applied: ChangeInEffect, effect: Effect, problem: Problem, evidence: _Evidence) -> float:
     match = evidence.match
     mentions = evidence.mentions.number
     effect_weight = effect.weight
@@ -279,11 +279,11 @@ def _total_score(applied: ChangeInEffect, effect: Effect, problem: Trouble, evid
     if metric_follows_setting(effect, problem):
         score += _SAME_VALUES_WEIGHT
     elif not mentions:
-        score += _OTHER_CAUSE_WEIGHT * problem.otherwise
+        score += _OTHER_CAUSE_WEIGHT * problem.other_cause_strength
     return score
 
 
-def _location_weight(service: ServiceName, problem: Trouble) -> float:
+def _location_weight(service: ServiceName, problem: Problem) -> float:
     graph = problem.graph
     if service == problem.service:
         return _SAME_SERVICE_WEIGHT
@@ -305,7 +305,7 @@ def _delay_weight(*, delay_seconds: float, age_seconds: float, is_gradual: bool)
     return _STALE_WEIGHT
 
 
-def _objection(applied: ChangeInEffect, effect: Effect, problem: Trouble, evidence: _Evidence) -> str:
+def _objection(applied: ChangeInEffect, effect: Effect, problem: Problem, evidence: _Evidence) -> str:
     """Explain why a change that no error mentions is implausible. Return an empty string if it is plausible."""
     if evidence.location_weight <= _UNRELATED_SERVICE_WEIGHT:
         return f"It {effect.description}, but {applied.service} is not involved in the incident."

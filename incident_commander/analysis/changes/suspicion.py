@@ -11,9 +11,7 @@ from ...domain.telemetry import Change, Observations
 from . import explanations
 from .effects import effects_of
 from .in_effect import ChangeInEffect, changes_in_effect
-from .problem import LATE_SECONDS, SLACK_SECONDS, SOON_SECONDS
-from .problem import Trouble as Trouble
-from .problem import text_said as text_said
+from .problem import LATE_SECONDS, SLACK_SECONDS, SOON_SECONDS, Problem
 from .scoring import CAME_LATER_SCORE, MIN_BLAMED_SCORE, UNDEPLOYED_SCORE, Suspicion, score_effect
 
 _MIN_PLAUSIBLE_SCORE = MIN_BLAMED_SCORE - 1.6
@@ -26,7 +24,7 @@ _MIN_NEIGHBOUR_EFFECT_WEIGHT = 0.6
 """The weight that an effect in a related service needs. It is higher, because the location is weaker evidence."""
 
 
-def suspicions(telemetry: Observations, problem: Trouble, names: frozenset[ServiceName]) -> tuple[Suspicion, ...]:
+def suspicions(telemetry: Observations, problem: Problem, names: frozenset[ServiceName]) -> tuple[Suspicion, ...]:
     """Score every change in the service where it most likely caused the problem. The most suspicious comes first."""
     strongest: dict[str, Suspicion] = {}
     for applied in changes_in_effect(telemetry.changes, names):
@@ -42,12 +40,12 @@ def suspicions(telemetry: Observations, problem: Trouble, names: frozenset[Servi
     return tuple(ranked)
 
 
-def blamed_by_elimination(suspects: Sequence[Suspicion], problem: Trouble) -> Suspicion | None:
+def blamed_by_elimination(suspects: Sequence[Suspicion], problem: Problem) -> Suspicion | None:
     """If nothing else explains the problem and exactly one recent change has a runtime effect, return that change.
 
     This is weaker evidence than a known mechanism.
     """
-    if problem.otherwise > _MAX_OTHER_CAUSE_STRENGTH or any(suspect.is_blamed for suspect in suspects):
+    if problem.other_cause_strength > _MAX_OTHER_CAUSE_STRENGTH or any(suspect.is_blamed for suspect in suspects):
         return None
     candidates = [suspect for suspect in suspects if _is_recent_and_nearby(suspect) and _has_effect(suspect, problem)]
     if len(candidates) != 1:
@@ -58,7 +56,7 @@ def blamed_by_elimination(suspects: Sequence[Suspicion], problem: Trouble) -> Su
     return candidate
 
 
-def _rule_out_response(suspicion: Suspicion, problem: Trouble) -> Suspicion:
+def _rule_out_response(suspicion: Suspicion, problem: Problem) -> Suspicion:
     """Rule out a suspect that came after the symptoms behind the alerts, however well it fits later symptoms."""
     if suspicion.score < _MIN_PLAUSIBLE_SCORE:
         return suspicion
@@ -84,7 +82,7 @@ def _is_recent_and_nearby(suspect: Suspicion) -> bool:
     return is_recent and suspect.applied.is_certain and suspect.is_nearby
 
 
-def _has_effect(suspect: Suspicion, problem: Trouble) -> bool:
+def _has_effect(suspect: Suspicion, problem: Problem) -> bool:
     """Return whether a change is known to do something that is significant enough to cause the problem."""
     if suspect.applied.change.kind == "flag" or suspect.effect.kind in ("inert", "unseen", "dependency"):
         return False

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
+from ..changes.problem import Problem, error_and_normal_text
 from ..changes.review import Review, review_changes
-from ..changes.suspicion import Trouble, text_said
 from ..clues import Lead
 from ..meaning.symptoms import Symptom
 from ..weights import prior_weights
@@ -27,24 +27,24 @@ def with_change_reviews(context: CauseContext) -> CauseContext:
     reading, telemetry = context.reading, context.reading.telemetry
     if not telemetry.changes:
         return context
-    new_text, usual_text = text_said(telemetry, reading.onset - SIMULTANEOUS_SECONDS)
+    error_text, normal_text = error_and_normal_text(telemetry, reading.onset - SIMULTANEOUS_SECONDS)
     other_cause_strength = max((lead.strength for lead in context.leads.leads if _needs_no_change(lead)), default=0.0)
     symptoms = (*reading.symptoms, *_outages(context))
     reviews: list[Review] = []
     for service in _top_suspects(context):
-        trouble = Trouble(
-            symptoms,
-            service,
-            reading.graph,
-            new_text,
-            usual_text,
-            other_cause_strength,
-            min(each.onset for each in context.candidates if each.service == service),
-            telemetry.window.end.timestamp(),
-            reading.releases,
-            reading.first_alerted,
+        problem = Problem(
+            symptoms=symptoms,
+            service=service,
+            graph=reading.graph,
+            error_text=error_text,
+            normal_text=normal_text,
+            other_cause_strength=other_cause_strength,
+            onset=min(each.onset for each in context.candidates if each.service == service),
+            now=telemetry.window.end.timestamp(),
+            releases=reading.releases,
+            first_symptoms=reading.first_alerted,
         )
-        reviews += review_changes(telemetry, trouble, reading.names)
+        reviews += review_changes(telemetry, problem, reading.names)
     return replace(context, reviews=tuple(reviews))
 
 

@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.analysis.call_graph import call_graph
+from incident_commander.analysis.changes.problem import Problem
 from incident_commander.analysis.changes.review import review_changes
-from incident_commander.analysis.changes.suspicion import Trouble
 from incident_commander.analysis.meaning.symptoms import Symptom
 from incident_commander.domain.telemetry import Change, Observations, Topology, Window
 
@@ -27,6 +27,6 @@ def test_only_time_or_place_speaks_against_a_change_without_a_diff(service, minu
     change = Change(at=at, service=service, kind="deploy", reference="v2", summary="Release v2")
     seen = Observations(WINDOW, BEGAN, (), changes=(change,), topology=Topology(calls=(("checkout", "db"),)))
     full = Symptom("disk", "checkout", "logs", 1.0, onset, "The disk of checkout is full.")
-    trouble = Trouble((full,), "checkout", call_graph(seen), "", "", 0.0, onset, WINDOW.end.timestamp())
-    (review,) = review_changes(seen, trouble, frozenset(("checkout", "db")))
+    problem = Problem((full,), "checkout", call_graph(seen), "", "", 0.0, onset, WINDOW.end.timestamp())
+    (review,) = review_changes(seen, problem, frozenset(("checkout", "db")))
     assert (review.blamed, review.reason) == (False, reason)
