@@ -313,36 +313,42 @@ class JournalExecutor(ABC):
                 same key.
         """
         begun = await self._clock.now()
-        patience = begun + timedelta(seconds=task.longest_wait())
-        trace_by = min(patience, begun + TRACE_WITHIN)
+        deadline = begun + timedelta(seconds=task.longest_wait())
+        visible_by = min(deadline, begun + TRACE_WITHIN)
         while True:
             now = await self._clock.now()
-            try:
-                progress, _ = await self._look(execution, task)
-            except CallFailed:
-                if now >= patience:
-                    raise
-                progress = Progress(state="working", detail="")
-            if progress.state == "done":
-                return await self._finish(execution, task, "applied", f"{progress.detail}{taken}")
-            if progress.state in ("failed", "drifted"):
-                why = "it failed" if progress.state == "failed" else "someone else changed it"
-                ended: Ended = "unknown" if progress.state == "drifted" and not taken else "half_done"
-                return await self._finish(execution, task, ended, f"{why}: {progress.detail}{taken}")
-            if progress.state == "untouched" and not taken and now >= trace_by:
-                if not task.repeatable:
-                    said = (
-                        f"it is unknown whether the action was applied, and it will not be retried: {progress.detail}"
-                    )
-                    return await self._finish(execution, task, "unknown", f"{said}; {failure or 'it was interrupted'}")
-                raise failure or OutcomeUnknown(
-                    f"{execution.resource}: {progress.detail}; the action under {execution.key!r} has had no visible "
-                    "effect. Execute it again: that is safe here"
-                )
-            if now >= patience:
-                said = f"not finished after {task.longest_wait():g} s: {progress.detail}{taken}"
-                return await self._finish(execution, task, "half_done", said)
-            await self._clock.advance_to(min(now + self._poll, patience))
+            progress = await self._progress(execution, task, is_last_attempt=now >= deadline)
+            if outcome := _final_outcome(progress, was_accepted=bool(taken)):
+                ended, detail = outcome
+                return await self._finish(execution, task, ended, f"{detail}{taken}")
+            if progress.state == "untouched" and not taken and now >= visible_by:
+                return await self._finish_without_effect(execution, task, progress, failure)
+            if now >= deadline:
+                detail = f"not finished after {task.longest_wait():g} s: {progress.detail}{taken}"
+                return await self._finish(execution, task, "half_done", detail)
+            await self._clock.advance_to(min(now + self._poll, deadline))
+
+    async def _progress(self, execution: Execution, task: Running, *, is_last_attempt: bool) -> Progress:
+        """Read the resource's progress. A failed read counts as still working, except in the last attempt."""
+        try:
+            progress, _ = await self._look(execution, task)
+        except CallFailed:
+            if is_last_attempt:
+                raise
+            return Progress(state="working", detail="")
+        return progress
+
+    async def _finish_without_effect(
+        self, execution: Execution, task: Running, progress: Progress, failure: Exception | None
+    ) -> Receipt:
+        """Record an unknown outcome for a call without a visible effect. Raise instead if it is safe to repeat."""
+        if task.repeatable:
+            raise failure or OutcomeUnknown(
+                f"{execution.resource}: {progress.detail}; the action under {execution.key!r} has had no visible "
+                "effect. Execute it again: that is safe here"
+            )
+        detail = f"it is unknown whether the action was applied, and it will not be retried: {progress.detail}"
+        return await self._finish(execution, task, "unknown", f"{detail}; {failure or 'it was interrupted'}")
 
     async def _look(self, execution: Execution, task: Running) -> tuple[Progress, JsonObject]:
         try:
@@ -391,6 +397,17 @@ class JournalExecutor(ABC):
 def token_of(key: str) -> str:
     """Derive a UUID from an idempotency key. The same key always gives the same UUID."""
     return str(uuid5(_TOKENS, key))
+
+
+def _final_outcome(progress: Progress, *, was_accepted: bool) -> tuple[Ended, str] | None:
+    """Return how an action ended, with a description, or None if its progress can still change."""
+    if progress.state == "done":
+        return "applied", progress.detail
+    if progress.state == "failed":
+        return "half_done", f"it failed: {progress.detail}"
+    if progress.state == "drifted":
+        return "half_done" if was_accepted else "unknown", f"someone else changed it: {progress.detail}"
+    return None
 
 
 def _repeated(execution: Execution | None) -> Receipt | None:

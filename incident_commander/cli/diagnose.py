@@ -2,6 +2,8 @@
 
 import json
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, NoReturn
@@ -14,6 +16,8 @@ from .options import AsJson
 if TYPE_CHECKING:
     from ..kube.clusters_file import Cluster
     from ..model_trial.trial import Trial
+    from ..views.account_report import AccountReport
+    from ..views.cluster_report import ClusterReport
 
 
 def diagnose(
@@ -45,21 +49,17 @@ def diagnose(
 
     Exits with 2 if the input cannot be read.
     """
-    from ..domain.ports import SourceUnavailable
-    from ..telemetry.case_folder import CaseFolderError, dump_alone
-    from ..views.terminal import gap_lines
+    from ..telemetry.case_folder import dump_alone
 
-    if sum(map(bool, (folder, cluster, kubeconfig, aws))) != 1:
-        _refuse("Give exactly one of these: a path, --cluster, --kubeconfig or --aws.")
-    if context and not kubeconfig:
-        _refuse("--context requires --kubeconfig. Give both options.")
-    namespaces = tuple(dict.fromkeys(name.strip() for each in namespace or () for name in each.split(",")))
+    _require_one_input(folder, cluster, kubeconfig, context, aws=aws)
+    namespaces = _namespaces(namespace or [])
+    has_model_options = any((with_model, even_if_confirmed, record, replay))
     if aws:
-        if namespaces or with_model or even_if_confirmed or record or replay:
+        if namespaces or has_model_options:
             _refuse("--aws can be combined only with --json and --exit-code.")
         _check_accounts(as_json, exit_code)
         return
-    try:
+    with _refusing_unreadable_input(folder):
         dump = dump_alone(folder) if folder else []
         if folder and not dump:
             if namespaces or exit_code:
@@ -67,22 +67,70 @@ def diagnose(
             with trial_of(with_model, even_if_confirmed, record, replay) as trial:
                 _diagnose_case(folder, as_json, trial)
             return
-        if with_model or even_if_confirmed or record or replay:
+        if has_model_options:
             _refuse("A model can only investigate an incident. Put the cluster dump in a folder with an alert.json.")
-        from ..views.cluster_report import check_cluster, check_dump
-        from ..views.cluster_text import cluster_text
-
         if folder:
-            report = check_dump(dump, folder.parent if dump == [folder] else folder, namespaces)
+            report = _check_dump(folder, dump, namespaces)
         else:
-            report = check_cluster(*_live(cluster, kubeconfig, context, namespaces))
+            report = _check_live_cluster(cluster, kubeconfig, context, namespaces)
+    _print_cluster_report(report, as_json=as_json, exit_code=exit_code)
+
+
+def _require_one_input(folder: Path | None, cluster: str, kubeconfig: Path | None, context: str, *, aws: bool) -> None:
+    inputs = [each for each in (folder, cluster, kubeconfig, aws) if each]
+    if len(inputs) != 1:
+        _refuse("Give exactly one of these: a path, --cluster, --kubeconfig or --aws.")
+    if context and not kubeconfig:
+        _refuse("--context requires --kubeconfig. Give both options.")
+
+
+def _namespaces(options: list[str]) -> tuple[str, ...]:
+    """Return the distinct names in the --namespace options, each of which may be a comma-separated list."""
+    return tuple(dict.fromkeys(name.strip() for option in options for name in option.split(",")))
+
+
+@contextmanager
+def _refusing_unreadable_input(folder: Path | None) -> Iterator[None]:
+    """Exit with an explanation if the block cannot read the folder or, without a folder, the live cluster."""
+    from ..domain.ports import SourceUnavailable
+    from ..telemetry.case_folder import CaseFolderError
+    from ..views.terminal import gap_lines
+
+    try:
+        yield
     except CaseFolderError as error:
         _refuse(f"the case cannot be read: {error}")
     except SourceUnavailable as error:
         _refuse(f"the {'case' if folder else 'cluster'} cannot be read: {gap_lines(error.gaps)[0]}")
+
+
+def _check_dump(path: Path, files: list[Path], namespaces: tuple[str, ...]) -> "ClusterReport":
+    from ..views.cluster_report import check_dump
+
+    folder = path.parent if files == [path] else path
+    return check_dump(files, folder, namespaces)
+
+
+def _check_live_cluster(
+    name: str, kubeconfig: Path | None, context: str, namespaces: tuple[str, ...]
+) -> "ClusterReport":
+    from ..views.cluster_report import check_cluster
+
+    return check_cluster(*_live(name, kubeconfig, context, namespaces))
+
+
+def _print_cluster_report(report: "ClusterReport", *, as_json: bool, exit_code: bool) -> None:
+    from ..views.cluster_text import cluster_text
+
     _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else cluster_text(report))
     if exit_code:
-        raise typer.Exit(1 if report.defects else 3 if report.gaps else 0)
+        raise typer.Exit(_exit_code(report))
+
+
+def _exit_code(report: "ClusterReport | AccountReport") -> int:
+    if report.defects:
+        return 1
+    return 3 if report.gaps else 0
 
 
 def _diagnose_case(folder: Path, as_json: bool, trial: "Trial | None") -> None:
@@ -113,11 +161,11 @@ def _check_accounts(as_json: bool, exit_code: bool) -> None:
     from ..aws import AwsError
     from ..domain.ports import SourceUnavailable
     from ..domain.settings import read_settings
-    from ..views.account_report import AccountReport, account_text, check_accounts
+    from ..views.account_report import account_text, check_accounts
     from ..views.terminal import gap_lines
     from .aws_services import aws_sources_or_default
 
-    async def check() -> AccountReport:
+    async def check() -> "AccountReport":
         return await check_accounts(await aws_sources_or_default(read_settings()))
 
     try:
@@ -128,7 +176,7 @@ def _check_accounts(as_json: bool, exit_code: bool) -> None:
         _refuse(f"the account cannot be read: {gap_lines(error.gaps)[0]}")
     _print(json.dumps(report.model_dump(mode="json"), indent=2) if as_json else account_text(report))
     if exit_code:
-        raise typer.Exit(1 if report.defects else 3 if report.gaps else 0)
+        raise typer.Exit(_exit_code(report))
 
 
 def _live(name: str, kubeconfig: Path | None, context: str, namespaces: tuple[str, ...]) -> "tuple[str, Cluster]":

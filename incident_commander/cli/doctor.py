@@ -6,7 +6,7 @@ from pathlib import Path
 import typer
 
 from ..domain.release import RELEASE
-from ..domain.settings import read_settings
+from ..domain.settings import Settings, read_settings
 from .checks.report import examine
 from .options import AsJson
 
@@ -45,45 +45,72 @@ def doctor(
         raise typer.BadParameter(
             f"--account {account!r} selects an IAM policy, so give --iam too", param_hint="--account"
         )
-    if iam and aws:
-        raise typer.BadParameter("--iam prints a policy and --aws asks the services; give one of them")
-    if services and (iam or aws):
-        raise typer.BadParameter("--services reads telemetry; give it without --iam and --aws")
-    if (cluster or service_account) and not kubernetes:
-        raise typer.BadParameter("--cluster and --service-account belong to --kubernetes; give that too")
-    if kubernetes and (iam or aws or services or json):
-        raise typer.BadParameter("--kubernetes prints roles; give it without --iam, --aws, --services and --json")
-    if deliver and (iam or aws or services or kubernetes):
-        raise typer.BadParameter(
-            "--deliver tests the channels; give it without --iam, --aws, --services and --kubernetes"
-        )
+    _reject_conflicts(
+        iam=iam,
+        aws=aws,
+        services=services,
+        kubernetes=kubernetes,
+        deliver=deliver,
+        as_json=json,
+        has_role_options=bool(cluster or service_account),
+    )
     settings = read_settings()
     if kubernetes:
         from .checks.clusters import print_roles
 
         print_roles(settings, cluster, service_account)
         return
-    if services:
-        from .checks.coverage import print_coverage
-
-        raise typer.Exit(0 if print_coverage(settings, as_json=json) else 1)
     if iam:
         from .iam import print_policy
 
         print_policy(settings, account)
         return
-    if aws:
-        from .aws_services import print_services, record_answers
+    if services:
+        from .checks.coverage import print_coverage
 
-        if record is not None:
-            raise typer.Exit(0 if record_answers(settings, Path(record).expanduser(), as_json=json) else 1)
-        raise typer.Exit(0 if print_services(settings, as_json=json) else 1)
+        passed = print_coverage(settings, as_json=json)
+    elif aws:
+        passed = _check_aws_services(settings, record, as_json=json)
+    else:
+        passed = _check_dependencies(settings, deliver=deliver, as_json=json)
+    raise typer.Exit(0 if passed else 1)
+
+
+def _reject_conflicts(
+    *, iam: bool, aws: bool, services: bool, kubernetes: bool, deliver: bool, as_json: bool, has_role_options: bool
+) -> None:
+    """Raise BadParameter if the options ask for things that cannot be done together."""
+    if iam and aws:
+        raise typer.BadParameter("--iam prints a policy and --aws asks the services; give one of them")
+    if services and (iam or aws):
+        raise typer.BadParameter("--services reads telemetry; give it without --iam and --aws")
+    if has_role_options and not kubernetes:
+        raise typer.BadParameter("--cluster and --service-account belong to --kubernetes; give that too")
+    if kubernetes and any((iam, aws, services, as_json)):
+        raise typer.BadParameter("--kubernetes prints roles; give it without --iam, --aws, --services and --json")
+    if deliver and any((iam, aws, services, kubernetes)):
+        raise typer.BadParameter(
+            "--deliver tests the channels; give it without --iam, --aws, --services and --kubernetes"
+        )
+
+
+def _check_aws_services(settings: Settings, record: str | None, *, as_json: bool) -> bool:
+    """Test the AWS AI services, and return whether they work. `record` is a folder for their responses."""
+    from .aws_services import print_services, record_answers
+
+    if record is None:
+        return print_services(settings, as_json=as_json)
+    return record_answers(settings, Path(record).expanduser(), as_json=as_json)
+
+
+def _check_dependencies(settings: Settings, *, deliver: bool, as_json: bool) -> bool:
+    """Print the state of each dependency, and return whether none is down."""
     rows = examine(settings, deliver=deliver)
-    if json:
+    if as_json:
         checks = [row.model_dump(exclude={"unproven"}) | {"result": row.result} for row in rows]
         typer.echo(dumps({"checks": checks, "version": RELEASE.version, "commit": RELEASE.commit}))
     else:
         for row in rows:
             link = f" See {settings.resolved_public_url()}{row.link}" if row.link else ""
             typer.echo(f"{row.result:9} {row.name:16} {row.detail}{link}")
-    raise typer.Exit(1 if any(row.state == "down" for row in rows) else 0)
+    return all(row.state != "down" for row in rows)

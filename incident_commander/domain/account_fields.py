@@ -8,6 +8,9 @@ from pydantic import JsonValue
 from .texts.secret_patterns import HIDDEN, without_secrets
 from .texts.variables import public_part
 
+_Field = tuple[str, str, JsonValue, bool]
+"""The part that a field belongs to, its name, its value, and whether it is an environment variable."""
+
 _LONGEST_VALUE, _DEEPEST = 200, 12
 _PAIR_NAMES, _PAIR_VALUES = ("name", "key", "parametername", "path"), ("value", "parametervalue", "valuefrom")
 _PART_NAMES = ("indexname", "stagename", "name")
@@ -62,30 +65,56 @@ def variables_in(document: JsonValue) -> Iterator[tuple[str, str]]:
             yield f"{part}.{name}" if part else name, str(value)
 
 
-def _fields(
-    value: JsonValue, part: str, name: str = "", *, is_variable: bool, depth: int
-) -> Iterator[tuple[str, str, JsonValue, bool]]:
+def _fields(value: JsonValue, part: str, name: str = "", *, is_variable: bool, depth: int) -> Iterator[_Field]:
+    """Yield each plain value that is nested in `value`, which is the content of the field `name`."""
     if value is None or depth > _DEEPEST:
         return
     if isinstance(value, list):
         for each in value:
             yield from _fields(each, part, name, is_variable=is_variable, depth=depth + 1)
-    elif not isinstance(value, dict):
-        yield part, name, value, is_variable
+    elif isinstance(value, dict):
+        yield from _object_fields(value, part, name, is_variable=is_variable, depth=depth)
     else:
-        keys = {key.lower(): key for key in value} if depth and name.lower() != "variables" else {}
-        called, held = (next((keys[key] for key in some if key in keys), "") for some in (_PAIR_NAMES, _PAIR_VALUES))
-        if called and held:
-            # The name of a reference to a secret is no secret, although it is called a password.
-            label = f"{value[called]} source" if held.lower() == "valuefrom" else str(value[called])
-            yield from _fields(value[held], part, label, is_variable=is_variable, depth=depth + 1)
-            return
-        if name.lower() == "delete":  # a request to remove a part, such as an index
-            yield from ((part, str(each), "", False) for each in value.values() if isinstance(each, str))
-            return
-        naming = next((keys[key] for key in _PART_NAMES if key in keys and len(value) > 1), "")
-        inner = part or (str(value[naming]) if naming else "")
-        for key, each in value.items():
-            if key != naming:
-                is_inside = is_variable or key.lower() in _VARIABLES
-                yield from _fields(each, inner, key, is_variable=is_inside, depth=depth + 1)
+        yield part, name, value, is_variable
+
+
+def _object_fields(
+    value: dict[str, JsonValue], part: str, name: str, *, is_variable: bool, depth: int
+) -> Iterator[_Field]:
+    """Yield the fields of an object, which may be a name-value pair, a request to remove a part, or a named part."""
+    # In the document itself and in a map of variables, a key such as `name` is an ordinary field.
+    has_special_keys = depth > 0 and name.lower() != "variables"
+    keys = {key.lower(): key for key in value} if has_special_keys else {}
+    if pair := _name_and_value(value, keys):
+        label, content = pair
+        yield from _fields(content, part, label, is_variable=is_variable, depth=depth + 1)
+        return
+    if name.lower() == "delete":  # a request to remove a part, such as an index
+        yield from ((part, str(each), "", False) for each in value.values() if isinstance(each, str))
+        return
+    name_key = _first_key(keys, _PART_NAMES) if len(value) > 1 else ""
+    if name_key and not part:
+        part = str(value[name_key])
+    for key, each in value.items():
+        if key != name_key:
+            holds_variables = is_variable or key.lower() in _VARIABLES
+            yield from _fields(each, part, key, is_variable=holds_variables, depth=depth + 1)
+
+
+def _name_and_value(value: dict[str, JsonValue], keys: dict[str, str]) -> tuple[str, JsonValue] | None:
+    """Return the name and the value of an object such as `{"Key": "team", "Value": "shop"}`, or None for others."""
+    name_key = _first_key(keys, _PAIR_NAMES)
+    value_key = _first_key(keys, _PAIR_VALUES)
+    if not (name_key and value_key):
+        return None
+    # The name of a reference to a secret is no secret, although it is called a password.
+    suffix = " source" if value_key.lower() == "valuefrom" else ""
+    return f"{value[name_key]}{suffix}", value[value_key]
+
+
+def _first_key(keys: dict[str, str], candidates: tuple[str, ...]) -> str:
+    """Return the object's spelling of the first lowercase candidate that is in `keys`, or an empty string."""
+    for candidate in candidates:
+        if candidate in keys:
+            return keys[candidate]
+    return ""

@@ -60,6 +60,24 @@ With fewer incidents, a rare label value cannot be distinguished from a value th
 alerts.
 """
 
+_COMPOSITE_ALARM_SCORE = 12.0
+"""The score of a composite alarm and its part. It is the highest, because the alarm's author stated the relation."""
+
+_SAME_RULE_SCORE = 11.0
+"""The score of a rule that fires again for the same resource. It outranks another rule for that resource."""
+
+_SAME_RESOURCE_SCORE = 8.0
+"""The score of alerts for the same service or machine. It outranks a call between two services."""
+
+_CALL_PATH_SCORE = 7.0
+"""The score of services that calls connect, before the penalty. It is still enough at `MAX_CALLS_APART` hops."""
+
+_PENALTY_PER_HOP = 0.5
+"""The amount that each hop subtracts from `_CALL_PATH_SCORE`, so that the nearest service's incident is preferred."""
+
+_RELATED_SCORE = 5.0
+"""The score of a service and its machine or group. It is enough for a match, but lower than that of any call path."""
+
 _CLOSE = 1.5
 """The score that is added when two alerts start at the same time.
 
@@ -288,35 +306,46 @@ class _Weighing:
     def _strong(self, tie: Tie) -> _Evidence | None:
         """Score a shared key that is enough for a match on its own. Return None if the key is weak or too old."""
         kind, value = kind_of(tie.key), value_of(tie.key)
-        gap, asked = self._gap(tie), tie.key not in self._own
+        gap = self._gap(tie)
         if kind == "rule":
-            return _Evidence(11.0, f"The same rule fired for {value}.", tie, gap)
-        if not (tie.open or (kind in ("service", "machine") and self._begins_moments_after_the_end())):
+            return _Evidence(_SAME_RULE_SCORE, f"The same rule fired for {value}.", tie, gap)
+        may_reopen = kind in ("service", "machine") and self._begins_moments_after_the_end()
+        if not (tie.open or may_reopen):
             return None
         if value in self._about.names and is_elsewhere(tie.key, self._about):
             return None
-        if kind in ("alarm", "part") and (asked or kind == "part"):
-            named = (
-                f"The composite alarm includes {value}."
-                if kind == "alarm"
-                else f"{value} is part of a composite alarm."
-            )
-            return _Evidence(12.0, named, tie, gap)
-        if kind == "service" and (value in self._about.names or len(self._ways.get(value, ())) == 1):
-            return self._lasting(8.0, f"The alert is for the same service, {value}.", tie, gap)
-        if kind == "service" and value in self._ways and (tie.open or len(self._ways[value]) <= 2):
-            way = self._ways[value]
-            calls = len(way) - 1
-            apart = f"The services are {calls} hop{'s' if calls > 1 else ''} apart ({', '.join(way)})."
-            return self._near(7.0 - calls / 2, apart, tie, gap)
+        if kind == "service":
+            return self._by_service(value, tie, gap)
+        if kind == "part":
+            return _Evidence(_COMPOSITE_ALARM_SCORE, f"{value} is part of a composite alarm.", tie, gap)
+        if tie.key not in self._own:
+            return self._by_related_key(kind, value, tie, gap)
         if kind == "machine":
-            if asked:
-                return self._near(5.0, f"The service runs on {value}, which also has an alert.", tie, gap)
-            return self._lasting(8.0, f"The alert is for the same host, {value}.", tie, gap)
-        if kind == "runs on" and asked:
-            return self._near(5.0, f"An affected service runs on {value}.", tie, gap)
-        if kind in ("group", "member") and asked and not (self._about.names and self._incident.services):
-            return self._near(5.0, f"The alert belongs to the same group, {value}.", tie, gap)
+            return self._lasting(_SAME_RESOURCE_SCORE, f"The alert is for the same host, {value}.", tie, gap)
+        return None
+
+    def _by_service(self, service: str, tie: Tie, gap: timedelta) -> _Evidence | None:
+        """Score a service of the incident that is the alert's service, or a few calls away from it."""
+        path = self._ways.get(service, ())
+        if service in self._about.names or len(path) == 1:
+            return self._lasting(_SAME_RESOURCE_SCORE, f"The alert is for the same service, {service}.", tie, gap)
+        hops = len(path) - 1
+        if not path or (hops > 1 and not tie.open):
+            return None
+        reason = f"The services are {hops} hop{'s' if hops > 1 else ''} apart ({', '.join(path)})."
+        return self._near(_CALL_PATH_SCORE - hops * _PENALTY_PER_HOP, reason, tie, gap)
+
+    def _by_related_key(self, kind: Kind, value: str, tie: Tie, gap: timedelta) -> _Evidence | None:
+        """Score a key that belongs to something related to the alert, such as the machine that its service runs on."""
+        if kind == "alarm":
+            return _Evidence(_COMPOSITE_ALARM_SCORE, f"The composite alarm includes {value}.", tie, gap)
+        if kind == "machine":
+            return self._near(_RELATED_SCORE, f"The service runs on {value}, which also has an alert.", tie, gap)
+        if kind == "runs on":
+            return self._near(_RELATED_SCORE, f"An affected service runs on {value}.", tie, gap)
+        both_have_services = self._about.names and self._incident.services
+        if kind in ("group", "member") and not both_have_services:
+            return self._near(_RELATED_SCORE, f"The alert belongs to the same group, {value}.", tie, gap)
         return None
 
     def _begins_moments_after_the_end(self) -> bool:

@@ -315,42 +315,67 @@ def workload_of_claim(claim: str) -> str:
 
 
 def _names(read: Mapping[str, str], workload: str, *, reported: bool, known: frozenset[str]) -> tuple[str, ...]:
-    reading = identity_reading()
-    named = [_plain(read[name]) for name in reading.service if name in read] or _named_otherwise(read)
+    """Return the name of the affected service, followed by the name of its workload if that differs."""
+    stated = _stated_services(read, workload)
+    is_pod_of_service = any(workload.startswith(f"{name}-") for name in stated)
+    if is_pod_of_service and workload == _first(read, identity_reading().pod):
+        workload = ""
+    target = _target(read)
+    if target and (reported or not stated or _is(stated[0], "proxies")):
+        stated = [target, *stated]
+    service = stated[0] if stated else ""
+    if not service or (known and service not in known):
+        service = _best_candidate(read, stated, workload, reported=reported, known=known)
+    return tuple(dict.fromkeys(name for name in (service, workload) if name))
+
+
+def _stated_services(read: Mapping[str, str], workload: str) -> list[str]:
+    """Return the services that the labels name, without monitoring tools."""
+    named = [_plain(read[name]) for name in identity_reading().service if name in read] or _named_otherwise(read)
     stated = [_unscraped(name) for name in named if not _is(name, "tools")]
     if workload and "endpoint" in read:
         # A ServiceMonitor adds the scraped service, which is an exporter if the workload has another name.
-        stated = [name for name in stated if related(name, workload)]
-    if any(workload.startswith(f"{name}-") for name in stated) and workload == _first(read, reading.pod):
-        workload = ""
-    targets = [name for label in reading.target if label in read and (name := _host(read[label]))]
+        return [name for name in stated if related(name, workload)]
+    return stated
+
+
+def _target(read: Mapping[str, str]) -> str:
+    """Return the host that a probe or a proxy sends requests to, or an empty string."""
     if "handler" in read and _NUMBERED_SERVER.fullmatch(read.get("server", "")):
-        targets = []
-    if targets and (reported or not stated or _is(stated[0], "proxies")):
-        stated = [*targets[:1], *stated]
-    if stated and stated[0] and (not known or stated[0] in known):
-        return (stated[0], workload) if workload and workload != stated[0] else (stated[0],)
+        return ""
+    for label in identity_reading().target:
+        if label in read and (host := _host(read[label])):
+            return host
+    return ""
+
+
+def _best_candidate(
+    read: Mapping[str, str], stated: list[str], workload: str, *, reported: bool, known: frozenset[str]
+) -> str:
+    """Return the first possible name of the service that the topology knows, or else the first possible name."""
+    candidates = [name for name in (*stated, workload, *_fallback_names(read, reported=reported)) if name]
+    first = candidates[0] if candidates else ""
+    if not known or (first and first in known):
+        return first
+    # What the rule names as broken takes precedence over names in its other labels.
+    if not (stated or workload):
+        candidates += [_host(text) for label, text in read.items() if label not in identity_reading().never]
+    return next((name for name in candidates if name in known), first)
+
+
+def _fallback_names(read: Mapping[str, str], *, reported: bool) -> list[str]:
+    """Return the names that can stand for a service if no label states one, best first. Some may be empty."""
+    reading = identity_reading()
     job = _scrape(read.get("job", ""))
     # Exporters of machines and of server clusters use `name` for a part of them.
-    named_parts = _is(job, "machine_tools") or _is(job, "kinds_of_servers")
-    thing = _plain(_first(read, [label for label in reading.thing if label != "name" or not named_parts]) or "")
+    names_parts = _is(job, "machine_tools") or _is(job, "kinds_of_servers")
+    thing = _plain(_first(read, [label for label in reading.thing if label != "name" or not names_parts]) or "")
     server = _server(read) if _is(job, "kinds_of_servers") else ""
-    last = [_first(read, reading.container) or "", server, job]
-    found = [
-        *stated,
-        workload,
-        thing if reported else "",
-        *(_unscraped(name) for name in last if not _is(name, "tools")),
-    ]
-    found += _exported(read) if reported else [thing]
-    names = list(dict.fromkeys(name for name in found if name))
-    if known and not (names and names[0] in known):
-        # What the rule names as broken takes precedence over names in its other labels.
-        others = [] if stated or workload else [text for label, text in read.items() if label not in reading.never]
-        values = [*names, *map(_host, others)]
-        names = [name for name in values if name in known][:1] + names
-    # The first is the service and the workload another name of it; the others were only fallbacks.
-    return tuple(dict.fromkeys(name for name in (*names[:1], workload) if name))
+    container = _first(read, reading.container) or ""
+    scraped = [_unscraped(name) for name in (container, server, job) if not _is(name, "tools")]
+    if reported:
+        return [thing, *scraped, *_exported(read)]
+    return [*scraped, thing]
 
 
 def _unscraped(name: str) -> str:

@@ -251,38 +251,69 @@ def mistakes(matcher: Matcher, remedy: str = "use the matcher {}") -> list[str]:
 
 
 def _advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
-    def instead(regular: str) -> str:
-        return remedy.format(LabelMatcher(label, "!~" if matcher.negated else "=~", regular))
-
-    names = re.split(r"\s*[,|]\s*", pattern.strip("{} ") if "," in pattern else pattern)
-    as_expression = re.sub(r"(?<![.\])])\*", ".*", "|".join(names))
+    """Return what is wrong with a pattern and what to write instead, or an empty string if nothing is wrong."""
     if matcher.syntax == "expression":
-        if re.fullmatch(r"/.*/|.*( \||\| ).*", pattern):
-            tidy = re.sub(r"\s*\|\s*", "|", pattern.strip("/"))
-            return f"matches the slashes or spaces in it too; {instead(tidy)}"
-        if re.search(r"(?:[-_/]|[A-Za-z]{2})\*(?:$|\|)", pattern):
-            fixed = re.sub(r"(?<=[\w/-])\*", ".*", pattern)
-            return f"is a regular expression, in which * only repeats one character; {instead(fixed)}"
-        return ""
+        return _expression_advice(matcher, label, pattern, remedy)
     if pattern.startswith("!"):
-        return f"is not a negation; {remedy.format(LabelMatcher(label, '!~', as_expression.lstrip('!=~')))}"
+        negation = LabelMatcher(label, "!~", _as_expression(pattern).lstrip("!=~"))
+        return f"is not a negation; {remedy.format(negation)}"
     if _usual_name(label) == "severity" and pattern.isalpha() and severity_of(pattern) is None:
         return f"is not a known severity; write one of {', '.join(SEVERITIES)}"
-    if matcher.syntax == "literal":
-        is_pattern = "*" in pattern or "|" in pattern
-        return f"is compared as plain text, not as a pattern; {instead(as_expression)}" if is_pattern else ""
+    if matcher.syntax != "literal":
+        return _wildcard_advice(matcher, label, pattern, remedy)
+    if "*" in pattern or "|" in pattern:
+        instead = remedy.format(_expression_matcher(matcher, label, _as_expression(pattern)))
+        return f"is compared as plain text, not as a pattern; {instead}"
+    return ""
+
+
+def _expression_advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
+    if re.fullmatch(r"/.*/|.*( \||\| ).*", pattern):
+        problem = "matches the slashes or spaces in it too"
+        corrected = re.sub(r"\s*\|\s*", "|", pattern.strip("/"))
+    elif re.search(r"(?:[-_/]|[A-Za-z]{2})\*(?:$|\|)", pattern):
+        problem = "is a regular expression, in which * only repeats one character"
+        corrected = re.sub(r"(?<=[\w/-])\*", ".*", pattern)
+    else:
+        return ""
+    return f"{problem}; {remedy.format(_expression_matcher(matcher, label, corrected))}"
+
+
+def _wildcard_advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
     if _REGULAR_EXPRESSION.search(pattern):
+        instead = remedy.format(_expression_matcher(matcher, label, _as_expression(pattern)))
         dot = f", or write {pattern.replace('.*', '[.]*')!r} if you mean a dot" if re.search(r"\w\.\*", pattern) else ""
-        return f"looks like a regular expression, but only * and ? are wildcards here; {instead(as_expression)}{dot}"
+        return f"looks like a regular expression, but only * and ? are wildcards here; {instead}{dot}"
     if "," in pattern:
-        return f"is read as one name, not as a list; {instead(as_expression)}"
+        instead = remedy.format(_expression_matcher(matcher, label, _as_expression(pattern)))
+        return f"is read as one name, not as a list; {instead}"
     if pattern != pattern.strip():
         return f"begins or ends with a space; write {pattern.strip()!r}"
-    if matcher.syntax == "strict wildcard" and (usual := _normalised(matcher.label, pattern)) != pattern:
-        missed = f"{label}={pattern if matcher.label == ENVIRONMENTS else usual}"
-        other = LabelMatcher(label, "=" if as_expression == pattern else "=~", as_expression)
-        return f"does not mute an alert with the label {missed}; write {usual!r}, or {remedy.format(other)}"
+    if matcher.syntax == "strict wildcard":
+        return _spelling_advice(matcher, label, pattern, remedy)
     return ""
+
+
+def _spelling_advice(matcher: Matcher, label: str, pattern: str, remedy: str) -> str:
+    """Return advice if a mute's pattern is not spelled in the way that alerts are stored."""
+    usual = _normalised(matcher.label, pattern)
+    if usual == pattern:
+        return ""
+    missed = f"{label}={pattern if matcher.label == ENVIRONMENTS else usual}"
+    as_expression = _as_expression(pattern)
+    other = LabelMatcher(label, "=" if as_expression == pattern else "=~", as_expression)
+    return f"does not mute an alert with the label {missed}; write {usual!r}, or {remedy.format(other)}"
+
+
+def _as_expression(pattern: str) -> str:
+    """Return the regular expression that the author of a wildcard or a list of names probably meant."""
+    names = re.split(r"\s*[,|]\s*", pattern.strip("{} ") if "," in pattern else pattern)
+    return re.sub(r"(?<![.\])])\*", ".*", "|".join(names))
+
+
+def _expression_matcher(matcher: Matcher, label: str, regular_expression: str) -> LabelMatcher:
+    """Return a matcher for a regular expression, which is negated if `matcher` is."""
+    return LabelMatcher(label, "!~" if matcher.negated else "=~", regular_expression)
 
 
 @lru_cache(maxsize=4096)

@@ -3,7 +3,8 @@
 import json
 import math
 import re
-from typing import Literal
+from collections.abc import Iterator
+from typing import Literal, NamedTuple
 
 from pydantic import Field
 
@@ -192,32 +193,48 @@ class _Applied(AwsResponse):
 
 
 def _guarded(ours: Guarded, applied: _Applied, *, asked_to_rate: bool) -> Guarded:
-    found: list[str] = []
-    acted: set[str] = set()
-    grounding: float | None = None
-    for each in applied.assessments:
-        for policy in (each.topic_policy, each.content_policy, each.word_policy, each.sensitive_information_policy):
-            for seen in policy.all:
-                if seen.detected:
-                    acted.add(seen.action)
-                    sure = f" ({seen.confidence.lower()} confidence)" if seen.confidence else ""
-                    found.append(f"{seen.action.lower()}: {seen.name or seen.type or 'a word'}{sure}")
-        for seen in each.contextual_grounding_policy.filters:
-            if seen.type == "GROUNDING" and seen.score is not None:
-                grounding = seen.score if grounding is None else min(grounding, seen.score)
-            if seen.action == "BLOCKED":
-                acted.add(seen.action)
-                found.append(f"blocked: {seen.type.lower()} {seen.score}")
-    if asked_to_rate and grounding is None and "BLOCKED" not in acted:
+    """Combine the result of the built-in patterns with the response of Bedrock Guardrails."""
+    findings = [finding for assessment in applied.assessments for finding in _findings(assessment)]
+    actions = {finding.action for finding in findings}
+    grounding = _lowest_grounding_score(applied)
+    if asked_to_rate and grounding is None and "BLOCKED" not in actions:
         raise Unusable("its guardrail does not rate grounding; switch its contextual grounding check on")
     intervened = applied.action == INTERVENED
-    only_masked = intervened and acted == {"ANONYMIZED"}
+    only_masked = intervened and actions == {"ANONYMIZED"}
     if only_masked and not applied.outputs:
         raise Unusable("it masked something, but returned no text")
     return Guarded(
         text=applied.outputs[0].text if only_masked else ours.text,
         masked=ours.masked,
-        findings=(*ours.findings, *found),
+        findings=(*ours.findings, *(f"{finding.action.lower()}: {finding.subject}" for finding in findings)),
         blocked=intervened and not only_masked,
         grounding=grounding,
     )
+
+
+class _Finding(NamedTuple):
+    """What a guardrail detected, and the action that it took, such as `BLOCKED`."""
+
+    action: str
+    subject: str
+
+
+def _findings(assessment: _Assessment) -> Iterator[_Finding]:
+    filters = (
+        *assessment.topic_policy.all,
+        *assessment.content_policy.all,
+        *assessment.word_policy.all,
+        *assessment.sensitive_information_policy.all,
+    )
+    for each in filters:
+        if each.detected:
+            confidence = f" ({each.confidence.lower()} confidence)" if each.confidence else ""
+            yield _Finding(each.action, f"{each.name or each.type or 'a word'}{confidence}")
+    for each in assessment.contextual_grounding_policy.filters:
+        if each.action == "BLOCKED":
+            yield _Finding(each.action, f"{each.type.lower()} {each.score}")
+
+
+def _lowest_grounding_score(applied: _Applied) -> float | None:
+    filters = (each for assessment in applied.assessments for each in assessment.contextual_grounding_policy.filters)
+    return min((each.score for each in filters if each.type == "GROUNDING" and each.score is not None), default=None)

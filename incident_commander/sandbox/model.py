@@ -173,7 +173,6 @@ class Model:
     def _carry_load(self, s: State, f: Influence) -> None:
         """Compute the load that arrives at each service, in one pass down the call graph."""
         offered, bot_share = self._arrive(s, f)
-        seen_error, identity_calls = s.seen_error, s.identity_calls
         for node in self._nodes[1:]:
             i = node.position
             s.shed[i] = 0.0
@@ -181,31 +180,41 @@ class Model:
             if s.blocking[i]:
                 load = self._block(s, i, load, bot_share)
             if load > s.limit[i]:
-                excess = load - s.limit[i]
-                human = load * (1.0 - bot_share[i])
-                s.shed[i] = max(0.0, excess - load * bot_share[i]) / human if human > 0 else 1.0
-                load = s.limit[i]
+                load = self._limit_rate(s, i, load, bot_share[i])
             if node.consumes >= 0:
                 load = offered[i] = self._take_messages(s, f, node, offered[node.consumes])
-            admitted = load * (1.0 - s.refused[i]) * (1.0 - s.pool_refused[i])
-            missed = 1.0
-            if node.cache >= 0:
-                missed = 1.0 - s.hit_ratio[node.cache] * (1.0 - seen_error[node.cache])
-            under_identity = identity_calls[i]
-            for callee, weight, gated in node.calls:
-                rate = admitted * weight
-                if gated:
-                    rate *= missed
-                failing = s.timed_out.get((i, callee), 0.0)
-                retried = failing if failing < _RETRY_BUDGET else _RETRY_BUDGET
-                offered[callee] += rate * (1.0 + node.retries * retried)
-                if callee in node.stores:
-                    under_identity += rate
-            if node.stores:
-                own = under_identity - identity_calls[i] + (load if node.consumes >= 0 else 0.0)
-                s.denials[i] += own * f.denied[i]
-                identity_calls[i] += own
+            if node.calls or node.stores:
+                self._load_dependencies(s, f, node, load, offered)
         s.offered = offered
+
+    def _limit_rate(self, s: State, i: int, load: float, bot_share: float) -> float:
+        """Return the load that passes a service's rate limit. Bots are refused before people."""
+        excess = load - s.limit[i]
+        human = load * (1.0 - bot_share)
+        s.shed[i] = max(0.0, excess - load * bot_share) / human if human > 0 else 1.0
+        return s.limit[i]
+
+    def _load_dependencies(self, s: State, f: Influence, node: _Node, load: float, offered: list[float]) -> None:
+        """Add a service's calls to the load that is `offered` to its dependencies, and count its calls to stores."""
+        i = node.position
+        admitted = load * (1.0 - s.refused[i]) * (1.0 - s.pool_refused[i])
+        missed = 1.0
+        if node.cache >= 0:
+            missed = 1.0 - s.hit_ratio[node.cache] * (1.0 - s.seen_error[node.cache])
+        under_identity = s.identity_calls[i]
+        for callee, weight, gated in node.calls:
+            rate = admitted * weight
+            if gated:
+                rate *= missed
+            failing = s.timed_out.get((i, callee), 0.0)
+            retried = failing if failing < _RETRY_BUDGET else _RETRY_BUDGET
+            offered[callee] += rate * (1.0 + node.retries * retried)
+            if callee in node.stores:
+                under_identity += rate
+        if node.stores:
+            store_calls = under_identity - s.identity_calls[i] + (load if node.consumes >= 0 else 0.0)
+            s.denials[i] += store_calls * f.denied[i]
+            s.identity_calls[i] += store_calls
 
     def _intrude(self, s: State, f: Influence) -> None:
         """Simulate the activity of intruders, testers and employees."""

@@ -14,7 +14,7 @@ from . import volumes
 from .assumptions import Assumptions
 from .forces import Force
 from .state import State
-from .topology import Company
+from .topology import Company, ServiceSpec
 from .volumes import LARGEST_VOLUME
 
 _RESTARTABLE: tuple[ServiceKind, ...] = ("edge", "api", "worker", "database", "cache", "queue", "storage")
@@ -64,58 +64,94 @@ def check_action(
     target = action.target
     if target not in company.index:
         raise Impossible(f"there is no service {target!r}; choose one of {', '.join(company.index)}")
-    spec = company.service(target)
-    i = company.index[target]
-    if spec.external:
+    if company.service(target).external:
         raise Impossible(f"{target!r} is run by another company; no action is possible, contact its provider")
     name = action.name
     if name not in _ARGUMENTS:
         raise Impossible(f"{name} is not modelled in the practice company; choose one of {', '.join(_ARGUMENTS)}")
     _known_arguments(action)
-    if name == "rollback":
-        direction = action.arguments.get("direction", "back")
-        if direction not in ("back", "forward"):
-            raise Impossible(f"argument direction={direction!r} of rollback must be 'back' or 'forward'")
-        if target not in deployed or deployed[target] > at:
-            raise Impossible(f"{target!r} has no recent deploy to roll back; choose another action")
-    elif name == "restart":
-        if spec.kind not in _RESTARTABLE:
-            raise Impossible(f"a {spec.kind} such as {target!r} cannot be restarted")
-    elif name == "scale_out":
-        if spec.kind not in _SCALABLE:
-            raise Impossible(f"a {spec.kind} such as {target!r} cannot be scaled out; that is for {_words(_SCALABLE)}")
-        wanted = wanted_instances(action, state.instances[i])
-        if not 1 <= wanted <= spec.max_instances:
-            raise Impossible(f"{target!r} can have 1 to {spec.max_instances} instances, not {wanted}")
-    elif name == "failover":
-        if not spec.standby:
-            raise Impossible(f"{target!r} has no standby to fail over to; choose another action")
-    elif name == "raise_pool":
-        if spec.pool is None:
-            raise Impossible(f"{target!r} has no connection pool; choose another action")
-        size = wanted_pool(action, state.pool_size[i])
-        if not _SMALLEST_POOL <= size <= spec.pool.max_size:
-            raise Impossible(f"the pool of {target!r} can have 1 to {spec.pool.max_size} connections, not {size:g}")
-    elif name == "rate_limit":
-        if spec.kind not in _LIMITABLE:
-            raise Impossible(f"a {spec.kind} such as {target!r} takes no rate limit; that is for {_words(_LIMITABLE)}")
-        wanted_limit(action, state.offered[i])
-    elif name == "block_sources":
-        mode = action.arguments.get("mode", "block")
-        if mode not in ("block", "lift"):
-            raise Impossible(f"argument mode={mode!r} of block_sources must be 'block' or 'lift'")
-        if spec.kind not in _LIMITABLE:
-            raise Impossible(f"a {spec.kind} such as {target!r} blocks no sources; that is for {_words(_LIMITABLE)}")
-    elif name in ("free_storage", "grow_storage"):
-        if spec.disk_percent is None:
-            raise Impossible(f"{target!r} has no volume of its own; that is for {_words(_WITH_VOLUME)}")
-        if name == "grow_storage":
-            size = state.volume[i] * wanted_growth(action)
-            if size > LARGEST_VOLUME:
-                raise Impossible(f"the volume of {target!r} can become {LARGEST_VOLUME:g} times as large, not {size:g}")
-    elif name == "revoke_credentials" and not company.holds_credentials(target):
-        raise Impossible(f"{target!r} has no credentials of its own; choose one that uses a database, queue or store")
+    was_deployed = target in deployed and deployed[target] <= at
+    _check_target(company, state, action, was_deployed=was_deployed)
     return Received(action, at, at + assumptions.action_seconds(name))
+
+
+def _check_target(company: Company, state: State, action: Action, *, was_deployed: bool) -> None:
+    """Raise Impossible if the action, with its arguments, does not apply to its target."""
+    target = action.target
+    spec = company.service(target)
+    i = company.index[target]
+    match action.name:
+        case "rollback":
+            _check_rollback(action, was_deployed=was_deployed)
+        case "restart" if spec.kind not in _RESTARTABLE:
+            raise Impossible(f"a {spec.kind} such as {target!r} cannot be restarted")
+        case "scale_out":
+            _check_scale_out(action, spec, state.instances[i])
+        case "failover" if not spec.standby:
+            raise Impossible(f"{target!r} has no standby to fail over to; choose another action")
+        case "raise_pool":
+            _check_raise_pool(action, spec, state.pool_size[i])
+        case "rate_limit":
+            _check_rate_limit(action, spec, state.offered[i])
+        case "block_sources":
+            _check_block_sources(action, spec)
+        case "free_storage" | "grow_storage":
+            _check_storage(action, spec, state.volume[i])
+        case "revoke_credentials" if not company.holds_credentials(target):
+            raise Impossible(
+                f"{target!r} has no credentials of its own; choose one that uses a database, queue or store"
+            )
+
+
+def _check_rollback(action: Action, *, was_deployed: bool) -> None:
+    direction = action.arguments.get("direction", "back")
+    if direction not in ("back", "forward"):
+        raise Impossible(f"argument direction={direction!r} of rollback must be 'back' or 'forward'")
+    if not was_deployed:
+        raise Impossible(f"{action.target!r} has no recent deploy to roll back; choose another action")
+
+
+def _check_scale_out(action: Action, spec: ServiceSpec, instances: int) -> None:
+    target = action.target
+    if spec.kind not in _SCALABLE:
+        raise Impossible(f"a {spec.kind} such as {target!r} cannot be scaled out; that is for {_words(_SCALABLE)}")
+    wanted = wanted_instances(action, instances)
+    if not 1 <= wanted <= spec.max_instances:
+        raise Impossible(f"{target!r} can have 1 to {spec.max_instances} instances, not {wanted}")
+
+
+def _check_raise_pool(action: Action, spec: ServiceSpec, pool_size: float) -> None:
+    target = action.target
+    if spec.pool is None:
+        raise Impossible(f"{target!r} has no connection pool; choose another action")
+    size = wanted_pool(action, pool_size)
+    if not _SMALLEST_POOL <= size <= spec.pool.max_size:
+        raise Impossible(f"the pool of {target!r} can have 1 to {spec.pool.max_size} connections, not {size:g}")
+
+
+def _check_rate_limit(action: Action, spec: ServiceSpec, rate: float) -> None:
+    target = action.target
+    if spec.kind not in _LIMITABLE:
+        raise Impossible(f"a {spec.kind} such as {target!r} takes no rate limit; that is for {_words(_LIMITABLE)}")
+    wanted_limit(action, rate)  # raises Impossible if an argument is invalid
+
+
+def _check_block_sources(action: Action, spec: ServiceSpec) -> None:
+    mode = action.arguments.get("mode", "block")
+    if mode not in ("block", "lift"):
+        raise Impossible(f"argument mode={mode!r} of block_sources must be 'block' or 'lift'")
+    if spec.kind not in _LIMITABLE:
+        raise Impossible(f"a {spec.kind} such as {action.target!r} blocks no sources; that is for {_words(_LIMITABLE)}")
+
+
+def _check_storage(action: Action, spec: ServiceSpec, volume: float) -> None:
+    target = action.target
+    if spec.disk_percent is None:
+        raise Impossible(f"{target!r} has no volume of its own; that is for {_words(_WITH_VOLUME)}")
+    if action.name == "grow_storage":
+        size = volume * wanted_growth(action)
+        if size > LARGEST_VOLUME:
+            raise Impossible(f"the volume of {target!r} can become {LARGEST_VOLUME:g} times as large, not {size:g}")
 
 
 _ARGUMENTS: dict[str, frozenset[str]] = {

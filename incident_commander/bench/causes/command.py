@@ -1,13 +1,17 @@
 """Implements the command `incident-commander bench causes`."""
 
 import json
+from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Annotated
+from typing import TYPE_CHECKING, Annotated
 
 import typer
 
 from ...model_trial.options import EvenIfConfirmed, Record, Replay, WithModel, trial_of
 from ..options import FirstSeed, Json, bad_data_told
+
+if TYPE_CHECKING:
+    from .run import Mode
 
 
 def causes(
@@ -37,33 +41,65 @@ def causes(
     as_json: Json = False,
 ) -> None:
     """Measure how often the diagnosis finds the labelled cause, compared with simple baselines."""
-    from . import lab
     from .report import report_text
-    from .run import Mode, run_causes
+    from .run import run_causes
     from .sets import find_sets
 
     if shipped and fit:
         raise typer.BadParameter("--fit replaces the weights that --shipped uses; give one of them")
-    if model_cases and not (with_model or replay):
+    uses_model = bool(with_model or replay)
+    if model_cases and not uses_model:
         raise typer.BadParameter("--model-cases requires --with-model. Add that option.")
-    of_lab = [name for name in only or () if lab.is_lab(name)]
-    others = [name for name in only or () if name not in of_lab]
-    is_experiment = fit or ablate or with_model or replay
-    if of_lab and is_experiment:
+    lab_sets, other_sets = _lab_and_other_sets(only or [])
+    is_experiment = fit or ablate or uses_model
+    if lab_sets and is_experiment:
         raise typer.BadParameter("--fit, --ablate, --with-model and --replay do not apply to the lab; leave it out")
-    fields: dict[str, object] = {}
-    texts: list[str] = []
+    scores_everything = not (data or only or is_experiment)
+    output = _Output(as_json)
     with bad_data_told(), trial_of(with_model, even_if_confirmed, record, replay) as trial:
-        if others or not of_lab:
-            sets = find_sets(data or (), range(first_seed, first_seed + seeds), others)
-            mode: Mode = "fitted" if fit else "shipped" if shipped else "held_out"
+        if other_sets or not lab_sets:
+            sets = find_sets(data or (), range(first_seed, first_seed + seeds), other_sets)
+            mode = _mode(fit=fit, shipped=shipped)
             report = run_causes(sets, mode, with_ablation=ablate, trial=trial, most_asked=model_cases)
-            fields, texts = json.loads(report.model_dump_json()), [report_text(report, misses=misses)]
-        if of_lab or not (data or only or is_experiment):
-            if not of_lab and not lab.FOLDER.is_dir():
-                typer.echo(lab.ABSENT, err=True)
-            elif as_json:
-                fields["lab"] = json.loads(lab.lab_scores(of_lab, "--json"))
-            else:
-                texts.append(lab.lab_scores(of_lab, *(() if misses else ("--brief",))))
-        typer.echo(json.dumps(fields, indent=2, ensure_ascii=False) if as_json else "\n\n".join(texts))
+            output.fields.update(json.loads(report.model_dump_json()))
+            output.texts.append(report_text(report, misses=misses))
+        if lab_sets or scores_everything:
+            _score_lab(lab_sets, output, misses=misses)
+        typer.echo(output.formatted())
+
+
+@dataclass(slots=True)
+class _Output:
+    """The results so far, as JSON fields and as paragraphs of text."""
+
+    as_json: bool
+    fields: dict[str, object] = field(default_factory=dict)
+    texts: list[str] = field(default_factory=list)
+
+    def formatted(self) -> str:
+        return json.dumps(self.fields, indent=2, ensure_ascii=False) if self.as_json else "\n\n".join(self.texts)
+
+
+def _lab_and_other_sets(names: list[str]) -> tuple[list[str], list[str]]:
+    from .lab import is_lab
+
+    return [name for name in names if is_lab(name)], [name for name in names if not is_lab(name)]
+
+
+def _mode(*, fit: bool, shipped: bool) -> "Mode":
+    if fit:
+        return "fitted"
+    return "shipped" if shipped else "held_out"
+
+
+def _score_lab(names: list[str], output: _Output, *, misses: bool) -> None:
+    """Add the scores of the lab's named sets to the output. Without names, score the whole lab if it is present."""
+    from . import lab
+
+    if not names and not lab.FOLDER.is_dir():
+        typer.echo(lab.ABSENT, err=True)
+    elif output.as_json:
+        output.fields["lab"] = json.loads(lab.lab_scores(names, "--json"))
+    else:
+        options = () if misses else ("--brief",)
+        output.texts.append(lab.lab_scores(names, *options))

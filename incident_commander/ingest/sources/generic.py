@@ -6,7 +6,7 @@ from functools import partial
 
 from pydantic import JsonValue
 
-from ...domain.alert import Alert, AlertStatus, Severity
+from ...domain.alert import Alert, AlertStatus, Recognition, Severity
 from ...domain.base import Fingerprint
 from ..bad_alert import BadAlert, Parsed
 from ..fields import (
@@ -147,35 +147,13 @@ def _read(
     labels = label_texts(fields.get("labels"), f"{path}labels", MAX_LABELS)
     labels |= label_texts({"alertname": name, "service": named_service}, path, MAX_LABELS)
     only_over = stated == "resolved" and bool(id) and not labels
-    # An alert with an ID is not identified by its name, so any text can be the name.
-    otherwise = carrier.name or (id and (as_text(fields.get("summary")) or id))
     nested = stated_labels({**fields, "labels": None})
-    if not (otherwise or only_over or "alertname" in labels):
-        described = (each.get(name) for each in _described_in(fields) for name in _DESCRIPTIONS)
-        otherwise = name_from(nested, *described, UNNAMED if nested or fields.get("labels") else "")
-        labels = nested | labels
-    if not only_over and not labels.setdefault("alertname", shorten(otherwise, MAX_NAME_CHARACTERS)):
-        remedy = (
-            "send the rule's or check's name, or describe this format in a sender file (docs/how-to/sender-files.md)"
-        )
-        raise BadAlert(f"{path}name", fields.get("name"), _unnamed(fields), remedy)
-    earlier_id = as_text(fields.get("earlier_id")).strip()
-    said_at = carrier.at or received_at
-    identity = _identity(id, source, labels)
-    earlier = (_identity(earlier_id, source, labels),) if earlier_id else ()
-    if sent.is_id_renamed and name and not earlier:
-        # Earlier versions identified such an alert by its labels.
-        earlier = (fingerprint(labels),)
-    recognition = None
-    if not (id and carrier.exact_ids):
-        recognition = recognition_of(sent, identity, source, labels, resolved=stated == "resolved")
-        identity = identity if id else fingerprint_at(identity, recognition.place)
-    besides = told_besides(fields, sent.scope)
-    told = as_labels(besides)
     if not only_over:
-        labels = told | {label: text for label, text in labels.items() if label not in told or says_something(text)}
-    if isinstance(fields.get("service"), dict) and "service" in told:
-        labels["service"] = told["service"]
+        labels = _with_name(labels, nested, fields, path, default=_default_name(fields, id, carrier))
+    identity, earlier, recognition = _identification(sent, source, labels, carrier, resolved=stated == "resolved")
+    besides = told_besides(fields, sent.scope)
+    labels = _with_extra_labels(labels, as_labels(besides), fields, only_over=only_over)
+    said_at = carrier.at or received_at
     status, ends_at = _read_end(fields, path, stated, said_at, received_at, notes)
     begins = starts_or_received(fields.get("starts_at"), f"{path}starts_at", said_at, notes)
     level = _read_severity(fields, path, source, nested | labels, status, notes)
@@ -200,6 +178,70 @@ def _read(
         expires_after_seconds=read_seconds(fields.get("expires_after"), f"{path}expires_after", notes),
     )
     return with_stated(alert, nested)
+
+
+def _default_name(fields: dict[str, JsonValue], id: str, carrier: Carrier) -> str:
+    """Return the name for an alert that states none, from its carrier or its ID. It may be empty."""
+    if carrier.name or not id:
+        return carrier.name
+    # An alert with an ID is not identified by its name, so any text can be the name.
+    return as_text(fields.get("summary")) or id
+
+
+def _with_name(
+    labels: dict[str, str], nested: dict[str, str], fields: dict[str, JsonValue], path: str, *, default: str
+) -> dict[str, str]:
+    """Return the labels with an `alertname`. Without a default, it is taken from `nested` labels or a description.
+
+    Raises:
+        BadAlert: Nothing in the alert can serve as its name.
+    """
+    if not default and "alertname" not in labels:
+        descriptions = (each.get(name) for each in _described_in(fields) for name in _DESCRIPTIONS)
+        default = name_from(nested, *descriptions, UNNAMED if nested or fields.get("labels") else "")
+        labels = nested | labels
+    name = labels.get("alertname", shorten(default, MAX_NAME_CHARACTERS))
+    if not name:
+        remedy = (
+            "send the rule's or check's name, or describe this format in a sender file (docs/how-to/sender-files.md)"
+        )
+        raise BadAlert(f"{path}name", fields.get("name"), _unnamed(fields), remedy)
+    return labels | {"alertname": name}
+
+
+def _identification(
+    sent: Renamed, source: str, labels: dict[str, str], carrier: Carrier, *, resolved: bool
+) -> tuple[Fingerprint, tuple[Fingerprint, ...], Recognition | None]:
+    """Return an alert's fingerprint, its earlier fingerprints, and the data that recognises its other messages."""
+    id, earlier_id, name = (as_text(sent.fields.get(field)).strip() for field in ("id", "earlier_id", "name"))
+    identity = _identity(id, source, labels)
+    earlier: tuple[Fingerprint, ...] = ()
+    if earlier_id:
+        earlier = (_identity(earlier_id, source, labels),)
+    elif sent.is_id_renamed and name:
+        # Earlier versions identified such an alert by its labels.
+        earlier = (fingerprint(labels),)
+    if id and carrier.exact_ids:
+        return identity, earlier, None
+    recognition = recognition_of(sent, identity, source, labels, resolved=resolved)
+    if not id:
+        identity = fingerprint_at(identity, recognition.place)
+    return identity, earlier, recognition
+
+
+def _with_extra_labels(
+    labels: dict[str, str], extra: dict[str, str], fields: dict[str, JsonValue], *, only_over: bool
+) -> dict[str, str]:
+    """Add the labels from the alert's other fields. They replace only placeholders, and a service that is an object.
+
+    Args:
+        only_over: Whether the message only reports that the alert with its ID is resolved.
+    """
+    if not only_over:
+        labels = extra | {label: text for label, text in labels.items() if label not in extra or says_something(text)}
+    if isinstance(fields.get("service"), dict) and "service" in extra:
+        return labels | {"service": extra["service"]}
+    return labels
 
 
 def _described_in(fields: dict[str, JsonValue]) -> list[dict[str, JsonValue]]:

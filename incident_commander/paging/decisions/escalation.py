@@ -59,34 +59,78 @@ def walk(
             urgent alerts.
         asked_at: The time since which a person has been needed. A non-urgent alert escalates only from then on.
     """
-    found, size = ChainProgress(now), len(chain.steps)
+    progress = ChainProgress(now)
     if not any(chain.steps):
-        return found
+        return progress
+    size = len(chain.steps)
     reached = max((page.step for page in pages), default=0)
-    rounds = chain.rounds if urgent else 1
     first = reached - reached % size
     due: datetime | None = now
     for number in count(first):
         if number > first and number % size == 0:
-            is_complete = found.next_at is None and (rounds is None or number < rounds * size)
-            due = _next_round_at(found, pages, chain.wait) if is_complete else None
-        step = _repeated(chain.steps[number % size]) if number >= size else chain.steps[number % size]
-        if number > reached and (due is None or (step and not found.has_come(due, chain.wait))):
+            due = _round_due_at(progress, chain, pages, completed_rounds=number // size, urgent=urgent)
+        step = _step_at(chain, number)
+        if number > reached and not _can_advance(progress, step, due, chain.wait):
             break
         if not step:
             continue
         sent = {page.channel: page for page in pages if page.step == number}
-        for recipient in step:
-            _contact(found, number, recipient, sent, urgent=urgent)
-        groups = _decisive(step)
-        delivered = _delivered_at((channel for group in groups for channel in group), sent)
-        if any(_failed(group, sent) for group in groups):
-            due = now
-        elif urgent:
-            due = delivered and delivered + chain.wait
-        else:
-            due = delivered and asked_at and max(delivered, asked_at) + chain.wait
-    return found
+        _page_step(progress, number, step, sent, urgent=urgent)
+        due = _next_step_at(step, sent, chain.wait, now, urgent=urgent, asked_at=asked_at)
+    return progress
+
+
+def _step_at(chain: Chain, number: int) -> Step:
+    """Return a step by its number, which keeps increasing when the chain repeats."""
+    step = chain.steps[number % len(chain.steps)]
+    return step if number < len(chain.steps) else _repeated(step)
+
+
+def _round_due_at(
+    progress: ChainProgress, chain: Chain, pages: Sequence[QueuedPage], *, completed_rounds: int, urgent: bool
+) -> datetime | None:
+    """Return when the chain starts again, or None if it does not repeat or the current round is not finished."""
+    rounds = chain.rounds if urgent else 1
+    repeats = rounds is None or completed_rounds < rounds
+    if not repeats or progress.next_at is not None:
+        return None
+    return _next_round_at(progress, pages, chain.wait)
+
+
+def _can_advance(progress: ChainProgress, step: Step, due: datetime | None, wait: timedelta) -> bool:
+    """Return whether the escalation moves on to a new step now. It does not wait for a step without recipients."""
+    if due is None:
+        return False
+    return not step or progress.has_come(due, wait)
+
+
+def _page_step(
+    progress: ChainProgress, number: int, step: Step, sent: Mapping[str, QueuedPage], *, urgent: bool
+) -> None:
+    """Add the due pages of all recipients of a step to `progress`."""
+    for recipient in step:
+        _contact(progress, number, recipient, sent, urgent=urgent)
+
+
+def _next_step_at(
+    step: Step,
+    sent: Mapping[str, QueuedPage],
+    wait: timedelta,
+    now: datetime,
+    *,
+    urgent: bool,
+    asked_at: datetime | None,
+) -> datetime | None:
+    """Return when the step after this one is due, or None if that is not known yet."""
+    groups = _decisive(step)
+    if any(_failed(group, sent) for group in groups):
+        return now
+    delivered = _delivered_at((channel for group in groups for channel in group), sent)
+    if delivered is None:
+        return None
+    if urgent:
+        return delivered + wait
+    return None if asked_at is None else max(delivered, asked_at) + wait
 
 
 def _contact(

@@ -1,5 +1,6 @@
 """Writes Kubernetes objects and AWS resources as short lines, each of which begins with its component."""
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime
 
@@ -19,28 +20,14 @@ Wanted = Callable[[str | None, Iterable[str]], bool]
 
 def cluster_lines(state: ClusterState, kind: str, is_wanted: Wanted, matches: Test) -> Iterator[str]:
     """Yield the matching fields of the wanted objects, failing and new ones first. Without a kind, list the objects."""
-    for known, objects in state.objects.items():
-        own: dict[str, list[str]] = {}
-        is_asked = known.partition(".")[0].casefold() == kind.partition(".")[0].casefold()
-        for found in sorted(objects, key=_interest, reverse=True) if is_asked or not kind else ():
-            service = state.service_named(found.involved_object) if isinstance(found, Event) else state.service(found)
-            if found.owner and found.owner.kind == "Deployment":
-                service = service_name(state.names, found.namespace, found.owner.name)
-            if not is_wanted(service, [found.owner.name] if found.owner else []):
-                continue
-            alike = own.setdefault(service, [])
-            alike.append(found.name)
-            if is_asked and isinstance(found, Event):
-                said = f"{found.last:%H:%M:%S} {found.type} {found.reason} of {found.about}: {found.message}"
-                yield from filter(matches, [f"{service}: {' '.join(said.split())}"])
-            elif is_asked and len(alike) <= _MOST_ALIKE:
-                fields = _fields("", found.model_dump(mode="json", by_alias=True, exclude_defaults=True))
-                if shown := [f"{service}: {each}" for each in fields if matches(each)]:
-                    yield from (f"{service}: {known} {found.path}", *shown)
-        if own and not kind:
-            yield f"-: {known} objects of {', '.join(own)}"
-        elif more := sum(max(0, len(each) - _MOST_ALIKE) for each in own.values() if known != Event.kind):
-            yield f"[{more} more objects were left out]"
+    for stored_kind, objects in state.objects.items():
+        if kind and _short_kind(stored_kind) != _short_kind(kind):
+            continue
+        wanted = _wanted_objects(state, objects, is_wanted)
+        if kind:
+            yield from _lines_of_kind(stored_kind, wanted, matches)
+        elif services := dict.fromkeys(service for service, _ in wanted):
+            yield f"-: {stored_kind} objects of {', '.join(services)}"
 
 
 def resource_lines(state: AccountState, is_wanted: Wanted, is_allowed: Test) -> Iterator[str]:
@@ -48,6 +35,53 @@ def resource_lines(state: AccountState, is_wanted: Wanted, is_allowed: Test) -> 
     for found in sorted(state.resources, key=lambda each: not each.is_current):
         if is_wanted(found.service, (found.name, *state.users(found))):
             yield from (f"{found.service or '-'}: {found.label} {line}" for line in _facts(found, state, is_allowed))
+
+
+def _short_kind(kind: str) -> str:
+    """Return a kind in lower case and without its API group."""
+    return kind.partition(".")[0].casefold()
+
+
+def _wanted_objects(state: ClusterState, objects: Iterable[Object], is_wanted: Wanted) -> Iterator[tuple[str, Object]]:
+    """Yield each wanted object with its service, failing and new ones first."""
+    for each in sorted(objects, key=_interest, reverse=True):
+        service = _service_of(state, each)
+        if is_wanted(service, [each.owner.name] if each.owner else []):
+            yield service, each
+
+
+def _service_of(state: ClusterState, item: Object) -> str:
+    if item.owner and item.owner.kind == "Deployment":
+        return service_name(state.names, item.namespace, item.owner.name)
+    if isinstance(item, Event):
+        return state.service_named(item.involved_object)
+    return state.service(item)
+
+
+def _lines_of_kind(kind: str, objects: Iterable[tuple[str, Object]], matches: Test) -> Iterator[str]:
+    """Yield the matching lines of all events, or of the first few other objects of each service."""
+    counts: Counter[str] = Counter()
+    for service, each in objects:
+        counts[service] += 1
+        if isinstance(each, Event):
+            yield from filter(matches, [_event_line(service, each)])
+        elif counts[service] <= _MOST_ALIKE:
+            yield from _object_lines(service, kind, each, matches)
+    left_out = sum(max(0, count - _MOST_ALIKE) for count in counts.values())
+    if left_out and kind != Event.kind:
+        yield f"[{left_out} more objects were left out]"
+
+
+def _event_line(service: str, event: Event) -> str:
+    description = f"{event.last:%H:%M:%S} {event.type} {event.reason} of {event.about}: {event.message}"
+    return f"{service}: {' '.join(description.split())}"
+
+
+def _object_lines(service: str, kind: str, item: Object, matches: Test) -> list[str]:
+    """Return a heading and the object's matching fields, or nothing if no field matches."""
+    fields = _fields("", item.model_dump(mode="json", by_alias=True, exclude_defaults=True))
+    lines = [f"{service}: {each}" for each in fields if matches(each)]
+    return [f"{service}: {kind} {item.path}", *lines] if lines else []
 
 
 def _interest(found: Object) -> tuple[bool, datetime]:

@@ -115,40 +115,108 @@ def draft_of(
     logical |= {own_name(arn): tags[LOGICAL_ID] for arn, tags in inventory.tagged.items() if LOGICAL_ID in tags}
     given, listed = _given(account, stated, found)
     untagged = Names(logical=logical)
-    plain = {key: untagged.of(each.own) for key, each in found.items()}
-    sharing: dict[str, dict[str, _Found]] = {}
-    for key, each in found.items():
-        for value in filter(None, map(each.tags.get, TAGS)):
-            sharing.setdefault(value, {})[key] = each
-    # A tag does not give a resource the name that another one already has, unless that one is named after it too.
-    holders = {tag: _holders(tag, several) for tag, several in sharing.items()}
-    for key, name in plain.items():
-        if key not in given and key not in holders.get(found[key].tag, ()) and found[key].type != "targets":
-            holders.pop(name, None)
-    repeated = Counter((name, found[key].environment) for key, name in plain.items())
-
-    def member(key: str, each: _Found) -> Member:
-        several, named = sharing.get(each.tag, {}), holders.get(each.tag, [])
-        if each.type == "targets" and named and _serves(several, named[0]):
-            key = next((other for other in named if found[other].environment == each.environment), named[0])
-        is_new = each.is_rest_api and each.own in stated.services  # earlier versions never applied its tag
-        name = each.own if each.tag and repeated[plain[key], each.environment] > 1 else plain[key]
-        name = given.get(key) or (each.tag if key in named and not is_new else name)
-        is_grouped = name != each.tag or sum(other.type != "targets" for other in several.values()) > 1
-        group = each.tag if is_grouped and key not in given else ""
-        return Member(ServiceName(name), account, each.environment, each.cluster, group, key in listed)
-
-    tagged, supporting = dict[str, ServiceName](), dict[str, str]()
-    for each in others:
-        writer = _LOGS_OF.match(each.own)
-        if not each.tag or each.own in found or (writer and writer[1] in sharing.get(each.tag, ())):
-            continue
-        if named := holders.get(each.tag):
-            supporting[each.own] = next((key for key in named if found[key].environment == each.environment), named[0])
-        elif each.tag not in sharing:
-            tagged[each.own] = ServiceName(each.tag)
-    members = {key: member(key, each) for key, each in found.items()}
+    naming = _Naming(found, {key: untagged.of(each.own) for key, each in found.items()}, given)
+    tagged, supporting = naming.of_supporting(others)
+    members = {key: naming.member(key, account, stated.services, listed) for key in found}
     return Draft(Names(given, tagged, logical, stand_for), members, supporting)
+
+
+class _Naming:
+    """Chooses between the name that people gave a resource, its tag, and its name in AWS.
+
+    Args:
+        resources: The resources that are services, by key.
+        untagged_names: The name that each of them would have without tags.
+        given: The names from the resources file.
+    """
+
+    def __init__(
+        self,
+        resources: Mapping[str, _Found],
+        untagged_names: Mapping[str, ServiceName],
+        given: Mapping[str, ServiceName],
+    ) -> None:
+        self._resources = resources
+        self._untagged_names = untagged_names
+        self._given = given
+        self._by_tag = _by_tag(resources)
+        self._holders = self._holders_of_tags()
+        self._name_counts = Counter((name, resources[key].environment) for key, name in untagged_names.items())
+
+    def member(self, key: str, account: str, stated_services: frozenset[str], listed: set[str]) -> Member:
+        """Return the service that a resource is. `listed` has the keys of those in the resources file."""
+        resource = self._resources[key]
+        key = self._owner(key)
+        name = self._given.get(key) or self._name(key, resource, stated_services)
+        sharing = [each for each in self._by_tag.get(resource.tag, {}).values() if each.type != "targets"]
+        is_grouped = name != resource.tag or len(sharing) > 1
+        return Member(
+            name=ServiceName(name),
+            account=account,
+            environment=resource.environment,
+            cluster=resource.cluster,
+            group=resource.tag if is_grouped and key not in self._given else "",
+            is_listed=key in listed,
+        )
+
+    def of_supporting(self, resources: Iterable[_Found]) -> tuple[dict[str, ServiceName], dict[str, str]]:
+        """Return the names of the supporting resources whose tag no service has, and the member of each other one."""
+        names: dict[str, ServiceName] = {}
+        members: dict[str, str] = {}
+        for each in resources:
+            if not each.tag or each.own in self._resources or self._is_log_group_of_member(each):
+                continue
+            if self._holders.get(each.tag):
+                members[each.own] = self._holder_for(each)
+            elif each.tag not in self._by_tag:
+                names[each.own] = ServiceName(each.tag)
+        return names, members
+
+    def _holders_of_tags(self) -> dict[str, list[str]]:
+        """Return the keys of the resources that are named after each tag."""
+        holders = {tag: _holders(tag, sharing) for tag, sharing in self._by_tag.items()}
+        # A tag does not give a resource the name that another one already has, unless that one is named after it too.
+        for key, name in self._untagged_names.items():
+            resource = self._resources[key]
+            keeps_name = key not in self._given and key not in holders.get(resource.tag, ())
+            if keeps_name and resource.type != "targets":
+                holders.pop(name, None)
+        return holders
+
+    def _owner(self, key: str) -> str:
+        """Return the key of the resource that a target group serves. Other resources keep their key."""
+        resource = self._resources[key]
+        holders = self._holders.get(resource.tag)
+        if resource.type == "targets" and holders and _serves(self._by_tag[resource.tag], holders[0]):
+            return self._holder_for(resource)
+        return key
+
+    def _holder_for(self, resource: _Found) -> str:
+        """Return the key of the resource that is named after this one's tag, preferably in the same environment."""
+        holders = self._holders[resource.tag]
+        return next((key for key in holders if self._resources[key].environment == resource.environment), holders[0])
+
+    def _name(self, key: str, resource: _Found, stated_services: frozenset[str]) -> str:
+        # Earlier versions never applied the tag of a REST API, so people may have written down its own name.
+        ignores_tag = resource.is_rest_api and resource.own in stated_services
+        if key in self._holders.get(resource.tag, ()) and not ignores_tag:
+            return resource.tag
+        name = self._untagged_names[key]
+        is_ambiguous = self._name_counts[name, resource.environment] > 1
+        return resource.own if resource.tag and is_ambiguous else name
+
+    def _is_log_group_of_member(self, resource: _Found) -> bool:
+        writer = _LOGS_OF.match(resource.own)
+        return writer is not None and writer[1] in self._by_tag.get(resource.tag, ())
+
+
+def _by_tag(resources: Mapping[str, _Found]) -> dict[str, dict[str, _Found]]:
+    """Return the resources that have each value in one of the tags that name services."""
+    by_tag: dict[str, dict[str, _Found]] = {}
+    for key, each in resources.items():
+        for value in filter(None, map(each.tags.get, TAGS)):
+            by_tag.setdefault(value, {})[key] = each
+    return by_tag
 
 
 def _parts(inventory: Inventory, shared: set[str]) -> dict[str, str]:

@@ -11,7 +11,7 @@ from ...analysis.changes.managers import gitops_of
 from ...domain.base import JsonObject
 from ...domain.cluster import ClusterState, Manager, Pod, StoredRevision, Template, Workload
 from ...domain.cluster.revisions import Revision, history, restarted, same_release
-from ...domain.telemetry import Change, ReleaseStep, Window, steps_from
+from ...domain.telemetry import Change, ChangeKind, ReleaseStep, Window, steps_from
 from ...domain.texts.secret_patterns import HIDDEN
 from ...kube.redaction import is_setting
 from .states import is_failing
@@ -29,40 +29,93 @@ def rollouts(state: ClusterState, window: Window) -> Iterator[Change]:
 
     Creations and restarts are given the kind `scaling`, because they cannot be rolled back.
     """
-    stored: defaultdict[str, list[StoredRevision]] = defaultdict(list)
+    stored = _revisions_by_owner(state)
+    active_pods = _active_pods_by_owner(state)
+    for workload in state.of(Workload):
+        stored_revisions = stored[workload.metadata.uid]
+        pods = [pod for owner in (workload, *stored_revisions) for pod in active_pods[owner.metadata.uid]]
+        yield from _rollouts_of(state, workload, history(workload, stored_revisions), pods, window)
+
+
+def _revisions_by_owner(state: ClusterState) -> defaultdict[str, list[StoredRevision]]:
+    revisions: defaultdict[str, list[StoredRevision]] = defaultdict(list)
     for each in state.of(StoredRevision):
-        stored[each.owner.uid if each.owner else ""].append(each)
-    owned: defaultdict[str, list[Pod]] = defaultdict(list)
+        revisions[each.owner.uid if each.owner else ""].append(each)
+    return revisions
+
+
+def _active_pods_by_owner(state: ClusterState) -> defaultdict[str, list[Pod]]:
+    """Return the pods that have not ended and are not being deleted, by the UID of their owner."""
+    pods: defaultdict[str, list[Pod]] = defaultdict(list)
     for pod in state.of(Pod):
         if pod.owner and pod.metadata.deletion_timestamp is None and pod.status.phase not in ("Failed", "Succeeded"):
-            owned[pod.owner.uid].append(pod)
-    for workload in state.of(Workload):
-        revisions = history(workload, stored[workload.metadata.uid])
-        pods = [pod for owner in (workload, *stored[workload.metadata.uid]) for pod in owned[owner.metadata.uid]]
-        for index, revision in enumerate(revisions):
-            writer = _writer(workload) if revision is revisions[-1] else Manager()
-            at = _began(revision, revisions[:index], revisions[index + 1 :], writer)
-            if at is None or not window.start <= at < window.end:
-                continue
-            old, new = revisions[index - 1].template if index else None, revision.template
-            is_restart = old is not None and same_release(old, new)
-            images = _images(old, new)
-            what = "restarted" if is_restart else _summary(old, new) if old else "the oldest that is stored"
-            what = "created" if revision.number == 1 else what
-            fields = [f"image={image}" + (f" previous_image={was}" if was else "") for was, image in images]
-            yield Change(
-                at=at,
-                service=state.service(workload),
-                kind="scaling" if is_restart or revision.number == 1 else "deploy",
-                reference=revision.reference,
-                summary=f"{workload.kind} {workload.path} revision {revision.number}: {what}",
-                author=writer.manager,
-                detail="\n".join([*fields, *(_diff(old, new) if old else ())]),
-                source=state.source,
-                failure=_failure(workload, revisions[index:], pods, window) if old and not is_restart else "",
-                steps=_steps(revision, pods, at) if old and not is_restart and revision is revisions[-1] else (),
-                gitops=gitops_of(workload),
-            )
+            pods[pod.owner.uid].append(pod)
+    return pods
+
+
+def _rollouts_of(
+    state: ClusterState, workload: Workload, revisions: list[Revision], pods: list[Pod], window: Window
+) -> Iterator[Change]:
+    """Yield a change for each revision of one workload that was rolled out in the window."""
+    for index, revision in enumerate(revisions):
+        earlier, later = revisions[:index], revisions[index + 1 :]
+        writer = Manager() if later else _writer(workload)
+        at = _began(revision, earlier, later, writer)
+        if at is None or not window.start <= at < window.end:
+            continue
+        rollout = _Rollout(revision, earlier[-1].template if earlier else None)
+        is_release = rollout.is_release
+        yield Change(
+            at=at,
+            service=state.service(workload),
+            kind=rollout.kind,
+            reference=revision.reference,
+            summary=f"{workload.kind} {workload.path} revision {revision.number}: {rollout.summary}",
+            author=writer.manager,
+            detail=rollout.detail,
+            source=state.source,
+            failure=_failure(workload, [revision, *later], pods, window) if is_release else "",
+            steps=_steps(revision, pods, at) if is_release and not later else (),
+            gitops=gitops_of(workload),
+        )
+
+
+class _Rollout:
+    """Describes how a revision differs from the pod template before it, which is None if it is no longer stored."""
+
+    def __init__(self, revision: Revision, previous: JsonObject | None) -> None:
+        self._template = revision.template
+        self._previous = previous
+        self._is_creation = revision.number == 1
+        self._is_restart = previous is not None and same_release(previous, self._template)
+
+    @property
+    def is_release(self) -> bool:
+        """Whether the revision replaces a known template with a different one."""
+        return bool(self._previous) and not self._is_restart
+
+    @property
+    def kind(self) -> ChangeKind:
+        return "scaling" if self._is_restart or self._is_creation else "deploy"
+
+    @property
+    def summary(self) -> str:
+        if self._is_creation:
+            return "created"
+        if self._is_restart:
+            return "restarted"
+        return _summary(self._previous, self._template) if self._previous else "the oldest that is stored"
+
+    @property
+    def detail(self) -> str:
+        """The changed images, followed by a diff of the other fields."""
+        lines = [
+            f"image={image} previous_image={previous_image}" if previous_image else f"image={image}"
+            for previous_image, image in _images(self._previous, self._template)
+        ]
+        if self._previous:
+            lines += _diff(self._previous, self._template)
+        return "\n".join(lines)
 
 
 def _steps(revision: Revision, pods: list[Pod], began: datetime) -> tuple[ReleaseStep, ...]:

@@ -11,6 +11,7 @@ from ...analysis.call_graph import mentioned
 from ...analysis.vocabulary import word_set
 from ...domain.base import utc_now
 from ...domain.questions import Fact, LocalAnswer
+from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import changed_text
 from ...domain.texts.model_texts import opinion_text
@@ -25,6 +26,8 @@ from .incident_data import IncidentData
 from .now import answers_view
 
 MOST_CITED = 5
+_MAX_REASONS = 4
+"""How many items of the cause's evidence are labelled as reasons. With the cause, they fill one answer."""
 _NOTHING = "The evidence does not mention that. Try asking about the cause, a service, recent deploys or the next step."
 _IGNORED = word_set(
     "a an and any anything are at be been did do does for has have how i in is it of on or that the there this to "
@@ -142,49 +145,76 @@ def _status(data: IncidentData) -> str:
 
 
 def _statements(data: IncidentData) -> Iterator[tuple[str, str]]:
-    record, now = data.record, answers_view(data)
-    cause_text = f"{now.what}. {now.obstacle.reason}" if data.is_blind else now.what
-    for name, said in (
-        ("Root cause", cause_text),
-        ("Started", now.began),
-        ("Affected", now.affected),
-        ("Action", now.doing),
-        ("Next step", now.needed or "Continue in the incident that these alerts were moved to."),
+    """Yield each statement about an incident, with the tab of the incident's page that shows it."""
+    record = data.record
+    for tab, statements in (
+        ("now", _overview(data)),
+        ("evidence", _evidence(record)),
+        ("evidence", _context(record)),
+        ("evidence", _alert_states(data)),
+        ("now", _predictions(record)),
+        ("timeline", _timeline(record)),
     ):
-        yield f"{name}: {said}", "now"
+        for statement in statements:
+            yield statement, tab
+
+
+def _overview(data: IncidentData) -> Iterator[str]:
+    record, now = data.record, answers_view(data)
+    cause = f"{now.what}. {now.obstacle.reason}" if data.is_blind else now.what
+    yield f"Root cause: {cause}"
+    yield f"Started: {now.began}"
+    yield f"Affected: {now.affected}"
+    yield f"Action: {now.doing}"
+    yield f"Next step: {now.needed or 'Continue in the incident that these alerts were moved to.'}"
     if corrected := correction(record):
-        yield corrected, "now"
+        yield corrected
     if opinion := record.model_opinion:
-        yield f"Root cause: {opinion_text(opinion)}", "now"
+        yield f"Root cause: {opinion_text(opinion)}"
     for suggestion in open_suggestions(record):
-        yield suggestion_text(suggestion), "now"
-    cause = record.diagnosis.cause if record.diagnosis else None
+        yield suggestion_text(suggestion)
+
+
+def _evidence(record: IncidentRecord) -> Iterator[str]:
+    """Yield the fix and the main reasons for the cause, followed by all other evidence."""
+    diagnosis = record.diagnosis
+    cause = diagnosis.cause if diagnosis else None
+    reasons = cause.evidence[:_MAX_REASONS] if cause else ()
     defect = cause.defect if cause else None
     if defect:
-        yield f"Suggested fix: {defect.fix}", "evidence"
-    for evidence in cause.evidence[:4] if cause else ():
-        if defect is None or evidence.what != defect.what:
-            yield f"Reason: {evidence.what}", "evidence"
-    causes = record.diagnosis.hypotheses if record.diagnosis else ()
-    for evidence in (
-        *(each for cause in causes for each in (*cause.evidence, *cause.against)),
-        *record.detection_evidence,
-    ):
-        if cause is None or evidence not in cause.evidence[:4]:
-            yield evidence.what, "evidence"
-    for changed in record.diagnosis.also_changed if record.diagnosis else ():
-        yield f"Also changed: {one_line(changed_text(changed), 300)}", "evidence"
+        yield f"Suggested fix: {defect.fix}"
+    yield from (f"Reason: {each.what}" for each in reasons if defect is None or each.what != defect.what)
+    hypotheses = diagnosis.hypotheses if diagnosis else ()
+    evidence = [each for hypothesis in hypotheses for each in (*hypothesis.evidence, *hypothesis.against)]
+    yield from (each.what for each in (*evidence, *record.detection_evidence) if each not in reasons)
+
+
+def _context(record: IncidentRecord) -> Iterator[str]:
+    """Yield the other changes, the side notes and the missing data."""
+    diagnosis = record.diagnosis
+    for changed in diagnosis.also_changed if diagnosis else ():
+        yield f"Also changed: {one_line(changed_text(changed), 300)}"
     for note in side_note_rows(record):
-        yield f"Side note, which does not explain this incident: {note.what}", "evidence"
-    for gap in record.diagnosis.gaps if record.diagnosis else ():
-        yield f"Missing {_DATA.get(gap.signal, gap.signal)}: {gap.reason}", "evidence"
+        yield f"Side note, which does not explain this incident: {note.what}"
+    for gap in diagnosis.gaps if diagnosis else ():
+        yield f"Missing {_DATA.get(gap.signal, gap.signal)}: {gap.reason}"
+
+
+def _alert_states(data: IncidentData) -> Iterator[str]:
     for alert in latest_by_fingerprint(data.alerts).values():
-        on, summary = f" on {alert.service}" if alert.service else "", one_line(alert.annotations.get("summary", ""))
-        yield f"The alert {alert.name}{on} is {alert.status}. {summary}".strip(), "evidence"
+        on_service = f" on {alert.service}" if alert.service else ""
+        summary = one_line(alert.annotations.get("summary", ""))
+        yield f"The alert {alert.name}{on_service} is {alert.status}. {summary}".strip()
+
+
+def _predictions(record: IncidentRecord) -> Iterator[str]:
     for prediction in record.predictions:
-        yield f"Predicted if nobody acts: {prediction_words(prediction)} by {text.clock_time(prediction.by)} UTC", "now"
+        yield f"Predicted if nobody acts: {prediction_words(prediction)} by {text.clock_time(prediction.by)} UTC"
+
+
+def _timeline(record: IncidentRecord) -> Iterator[str]:
     for event in record.of_kind("incident.noted", "incident.taken", "approval.answered", "order.given", "check.judged"):
-        yield event_text(event, record.all_plans).line, "timeline"
+        yield event_text(event, record.all_plans).line
 
 
 def _words(written: str) -> set[str]:

@@ -94,31 +94,22 @@ class Calls:
         Args:
             is_regular: Whether to make only the reads of the inventory, and only those that are due.
         """
-        now, new, is_complete = utc_now(), entry, True
-        for read in (each for each in entry.kind.reads if each.regular or not is_regular):
-            asked, old = self._asked(read, new.document), new.parts.get(read.into)
-            if old and old.asked == asked and (read.lasting or (is_regular and now - old.at < _REREAD)):
+        now = utc_now()
+        new = entry
+        is_complete = True
+        reads = [each for each in entry.kind.reads if each.regular or not is_regular]
+        for read in reads:
+            asked = self._asked(read, new.document)
+            if _is_up_to_date(new.parts.get(read.into), read, asked, now, is_regular=is_regular):
                 continue
-            unmade = sum((read.call, json.dumps(each, sort_keys=True)) not in self._made for each in asked)
-            if unmade > self.left or isinstance(self.failed.get(read.call), Denied):
-                is_complete = is_complete and not (read.exists or not read.into)
+            answers = await self._answers_within_budget(read, asked)
+            if answers is None:
+                is_complete = is_complete and not _proves_existence(read)
                 continue
-            self.left -= unmade
-            answers = await asyncio.gather(*(self._answer(read, each) for each in asked), return_exceptions=True)
-            errors = [each for each in answers if isinstance(each, BaseException)]
-            if failure := next((each for each in errors if not isinstance(each, NotFound)), None):
-                if not isinstance(failure, AwsError):
-                    raise failure
-                self.failed.setdefault(read.call, failure)
-                is_complete = is_complete and not (read.exists or not read.into)
-                continue
-            value = self._kept(read, asked, [{} if isinstance(each, BaseException) else each for each in answers])
-            if asked and ((errors and (read.exists or not read.into)) or not (read.into or value)):
+            value = self._kept(read, asked, [each or {} for each in answers])
+            if _shows_missing(read, answers, value):
                 return replace(new, is_current=not is_regular, is_missing=True)
-            if read.into:
-                new = replace(new, parts={**new.parts, read.into: Part(list(asked), value, now)})
-            elif isinstance(value, dict):
-                new = replace(new, item=value, at=now)
+            new = _with_part(new, read, Part(list(asked), value, now))
         new = replace(new, is_current=is_complete and not is_regular, is_missing=False)
         return with_edits(entry, new, self._expressions)
 
@@ -138,6 +129,26 @@ class Calls:
         others = {type(each): each for each in self.failed.values() if not isinstance(each, Denied)}
         found = [self._place.gap(signal, error, "some resources") for error in others.values()]
         return [*([self._place.denial(signal, denied)] if denied else ()), *found]
+
+    async def _answers_within_budget(self, read: Read, asked: list[JsonObject]) -> list[JsonObject | None] | None:
+        """Return the answer to each request, with None for "not found". Return None if the read fails or is skipped."""
+        new_calls = sum((read.call, json.dumps(each, sort_keys=True)) not in self._made for each in asked)
+        if new_calls > self.left or isinstance(self.failed.get(read.call), Denied):
+            return None
+        self.left -= new_calls
+        results = await asyncio.gather(*(self._answer(read, each) for each in asked), return_exceptions=True)
+        answers: list[JsonObject | None] = []
+        for result in results:
+            if isinstance(result, NotFound):
+                answers.append(None)
+            elif isinstance(result, AwsError):
+                self.failed.setdefault(read.call, result)
+                return None
+            elif isinstance(result, BaseException):
+                raise result
+            else:
+                answers.append(result)
+        return answers
 
     def _asked(self, read: Read, document: JsonValue) -> list[JsonObject]:
         asked = self._expressions.objects(read.ask, document)
@@ -166,6 +177,36 @@ class Calls:
                 answer = await self._place.read(_AnyResponse, service, operation, asked)
         found: JsonObject = to_jsonable_python(answer.root, bytes_mode="base64")
         return found
+
+
+def _is_up_to_date(part: Part | None, read: Read, asked: list[JsonObject], now: datetime, *, is_regular: bool) -> bool:
+    """Return whether the stored answer to a read can be used instead of asking again."""
+    if part is None or part.asked != asked:
+        return False
+    return read.lasting or (is_regular and now - part.at < _REREAD)
+
+
+def _proves_existence(read: Read) -> bool:
+    """Return whether a read shows that the resource exists. A read without `into` returns the resource itself."""
+    return read.exists or not read.into
+
+
+def _shows_missing(read: Read, answers: list[JsonObject | None], value: JsonValue) -> bool:
+    """Return whether the answers to a read, of which `value` was kept, show that the resource does not exist."""
+    if not answers:
+        return False
+    if None in answers and _proves_existence(read):
+        return True
+    return not read.into and not value
+
+
+def _with_part(entry: Entry, read: Read, part: Part) -> Entry:
+    """Return an entry with the answer to a read, either as one of its parts or as the resource itself."""
+    if read.into:
+        return replace(entry, parts={**entry.parts, read.into: part})
+    if isinstance(part.value, dict):
+        return replace(entry, item=part.value, at=part.at)
+    return entry
 
 
 def with_edits(old: Entry, new: Entry, expressions: Expressions) -> Entry:
