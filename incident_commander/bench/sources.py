@@ -11,7 +11,7 @@ from ..domain.base import utc_now
 from ..domain.ports import SourceUnavailable
 from ..domain.risk import Capacities
 from ..domain.telemetry import Window, from_epoch
-from ..telemetry.case_folder.log_fields import fields_in
+from ..telemetry.log_parsing.records import fields_in
 from ..telemetry.loki import LokiAt, LokiSource
 from ..telemetry.prometheus import PrometheusAt, PrometheusSource
 from .chaos.servers import NotInstalled

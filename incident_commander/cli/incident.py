@@ -17,8 +17,8 @@ from ..replay.incident_case import Moment, NotExportable, incident_case, shortco
 from ..response.stage_context import load_record
 from ..store import Database, UnknownIncident
 from ..telemetry.case_folder import CaseFolder, CaseFolderError
-from ..telemetry.case_folder.fields import moment
 from ..telemetry.case_folder.labelled import DATA, TRUTH, GroundTruth, require_empty, write_labelled
+from ..telemetry.fields import moment
 from ..telemetry.recorded_changes import RecordedChanges
 from ..telemetry.sources import connected
 from ..views.case_text import printable

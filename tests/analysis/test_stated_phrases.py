@@ -10,8 +10,8 @@ from incident_commander.analysis.meaning.errors import fault_in
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import FaultKind
 from incident_commander.domain.telemetry import Observations, Service, Topology, Window
-from incident_commander.telemetry.log_line import read_line
-from incident_commander.telemetry.log_words import PATTERN
+from incident_commander.telemetry.log_parsing.lines import read_line
+from incident_commander.telemetry.log_parsing.search_words import PATTERN
 
 from .series import EPOCH
 

@@ -22,9 +22,9 @@ from incident_commander.domain.findings import Impact
 from incident_commander.domain.ports import Environment
 from incident_commander.domain.telemetry import Observations
 from incident_commander.response import stages
-from incident_commander.telemetry.case_folder import log_fields
 from incident_commander.telemetry.log_files import entries, lines, reading, seeking
 from incident_commander.telemetry.log_files.lines import Line
+from incident_commander.telemetry.log_parsing import records
 
 DAY_SECONDS = 86_400
 
@@ -40,7 +40,7 @@ def reused_results() -> Iterator[None]:
         (seeking, "parse", _once_a_day(seeking.parse)),
         (entries, "level", cache(entries.level)),
         (lines, "level_in", level_in),
-        (log_fields, "level_in", level_in),
+        (records, "level_in", level_in),
         (reading, "read_line", cache(reading.read_line)),
         (mining, "Scanner", cache(_caching(mining.Scanner))),
         (varying, "condensed", cache(varying.condensed)),

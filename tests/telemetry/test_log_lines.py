@@ -13,8 +13,8 @@ from pydantic import JsonValue
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import LogRecord
 from incident_commander.telemetry.case_folder.logs import read_logs
-from incident_commander.telemetry.log_line import read_line
-from incident_commander.telemetry.log_words import PATTERN
+from incident_commander.telemetry.log_parsing.lines import read_line
+from incident_commander.telemetry.log_parsing.search_words import PATTERN
 from incident_commander.telemetry.opensearch.documents import record_of
 
 AT = datetime(2026, 3, 4, 5, 6, 7, tzinfo=UTC)

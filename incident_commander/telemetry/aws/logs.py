@@ -16,8 +16,8 @@ from ...aws import AwsError, Camel, Denied, Rejected
 from ...aws.answers import AwsResponse
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
-from .. import log_words
-from ..log_line import read_line
+from ..log_parsing import search_words
+from ..log_parsing.lines import read_line
 from ..ttl_cache import TtlCache
 from .inventory import KNOWN_SECONDS, InventoryCache
 from .log_groups import LogGroup, chosen
@@ -41,16 +41,16 @@ _FIRST_LOOK, _LOOK_LONGER = 0.3, 1.6
 _LOCK_WAIT = r"still waiting for \w+Lock"
 """PostgreSQL logs this below the level of a warning, and RDS exports it."""
 QUERY = f"""fields @timestamp, @log, @logStream, @message
-| filter @message like /{log_words.PATTERN}|{_LOCK_WAIT}/
+| filter @message like /{search_words.PATTERN}|{_LOCK_WAIT}/
 | sort @timestamp desc
 | limit {MOST_LINES}"""
 _IN_ANY_CASE = ("error", "exception", "fatal", "fail", "warn", "severe", "timeout", "traceback")
 PATTERN = " ".join(
     f'?"{term}"' if not term.isalpha() else f"?{term}"
     for term in (
-        *log_words.INSIDE,
-        *(word for word in log_words.BEGINNINGS if word != "oom"),
-        *log_words.PHRASES,
+        *search_words.INSIDE,
+        *(word for word in search_words.BEGINNINGS if word != "oom"),
+        *search_words.PHRASES,
         *(spelled for word in _IN_ANY_CASE for spelled in (word.upper(), word.capitalize())),
         "memory",
     )

@@ -5,8 +5,8 @@ from pathlib import Path
 
 from ...domain.base import ServiceName, UtcDatetime, Value
 from ...domain.telemetry import AlertSignal, MetricSeries
+from ..fields import SERVICES, moment, number, others, pick, service, shown, text
 from .documents import CaseFolderError, Unusable, read_object
-from .fields import SERVICES, moment, number, others, pick, service, shown, text
 
 FILE = "alert.json"
 _TIMES = ("fired_at", "firedAt", "starts_at", "startsAt", "started_at", "triggered_at", "timestamp", "time", "at")

@@ -9,8 +9,8 @@ from pydantic import JsonValue, ValidationError
 from ...domain.account import ApiCall
 from ...domain.base import ServiceName
 from ...domain.telemetry import Change, ChangeKind, GitOps, ReleaseStep, Service, ServiceKind, Topology
+from ..fields import SERVICES, TIMES, Fields, moment, number, pick, service, shown, text
 from .documents import Entry, Skipped, Unusable, read_document, read_entries
-from .fields import SERVICES, TIMES, Fields, moment, number, pick, service, shown, text
 
 SOURCE, FAILURE = "read_from", "rollout_failure"
 """The JSON keys under which `Change.source` and `Change.failure` are stored."""

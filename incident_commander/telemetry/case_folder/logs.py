@@ -7,10 +7,10 @@ from pathlib import Path
 from pydantic import JsonValue
 
 from ...domain.telemetry import LogRecord, LogSummary
+from ..fields import SERVICES, Fields, number, pick, service, shown, text
+from ..log_parsing.field_names import LOGGERS
+from ..log_parsing.records import layers, read_fields, service_in, time_in
 from .documents import Skipped, read_entries, read_lines
-from .fields import SERVICES, Fields, number, pick, service, shown, text
-from .log_fields import layers, read_fields, service_in, time_in
-from .log_names import LOGGERS
 from .reading import VERBATIM, verbatim_record
 
 _TEMPLATES = ("signature", "template", "pattern", "message")

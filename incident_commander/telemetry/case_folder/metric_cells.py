@@ -7,7 +7,7 @@ from datetime import UTC, tzinfo
 
 from ...domain.spreadsheet.numbers import AmbiguousNumber, decimal_marks, quantity
 from ...domain.spreadsheet.times import ROUNDED, moment
-from .fields import number, seconds, shown
+from ..fields import number, seconds, shown
 
 _WITH_COMMA = re.compile(r"-?\d+(,\d+)?", re.ASCII)
 

@@ -11,7 +11,7 @@ from pyarrow import csv
 
 from ...domain.files.text import plain_text
 from ...domain.spreadsheet.header import clean_cell
-from .fields import service
+from ..fields import service
 from .metric_rows import MISSING, Block, Layout, PlaceArray, Rows, metric_name, with_instance
 
 _NO_SAMPLE = sorted({spelling for word in MISSING for spelling in (word, word.upper(), word.title())} | {"NaN", "N/a"})

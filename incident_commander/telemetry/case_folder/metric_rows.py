@@ -13,8 +13,8 @@ from ...domain.base import ServiceName
 from ...domain.files.text import plain_text
 from ...domain.spreadsheet.header import Header, clean_cell
 from ...domain.telemetry import FloatArray
+from ..fields import service
 from .documents import Skipped
-from .fields import service
 from .metric_cells import Notation
 
 PlaceArray = npt.NDArray[np.int32]

@@ -14,8 +14,8 @@ import numpy as np
 from ...domain.files.text import plain_text
 from ...domain.spreadsheet.header import WORKBOOKS, BadSheet, Column, find_header
 from ...domain.telemetry import MetricSeries
+from ..fields import TIMES
 from .documents import Skipped, Unusable, read_blocks
-from .fields import TIMES
 from .metric_cells import Notation, decimal_mark
 from .metric_rows import Block, Layout, Rows, cells_of, read_row_by_row
 from .metric_series import SeriesBuilder

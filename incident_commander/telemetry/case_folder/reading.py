@@ -17,10 +17,10 @@ from ...domain.base import ServiceName, UtcDatetime, Value
 from ...domain.findings import Impact
 from ...domain.provenance import Provenance
 from ...domain.telemetry import AlertSignal, Gap, LogRecord, MetricSeries, Signal, Topology, Window
+from ..fields import Fields, others, seconds, shown, text
+from ..log_parsing.levels import stated_level
 from .context import SOURCE
 from .documents import Skipped, Unusable, read_document, read_lines, read_object
-from .fields import Fields, others, seconds, shown, text
-from .log_levels import stated_level
 
 VERBATIM = "verbatim"
 """The key that marks an exported log line as already parsed. Parsing the line again could change its content."""

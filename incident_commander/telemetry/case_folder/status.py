@@ -7,8 +7,8 @@ from pathlib import Path
 from pydantic import JsonValue
 
 from ...domain.telemetry import ProviderIncident
+from ..fields import Fields, moment, pick, service, shown, text
 from .documents import Skipped, Unusable, read_document
-from .fields import Fields, moment, pick, service, shown, text
 
 _STARTS = ("started_at", "startedAt", "created_at", "start", "timestamp", "time")
 _ENDS = ("resolved_at", "ended_at", "endedAt", "end")

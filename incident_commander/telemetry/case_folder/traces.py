@@ -5,8 +5,8 @@ from pathlib import Path
 from pydantic import JsonValue
 
 from ...domain.telemetry import Span
+from ..fields import SERVICES, moment, number, others, pick, service, shown, text
 from .documents import Entry, Skipped, read_entries, read_lines
-from .fields import SERVICES, moment, number, others, pick, service, shown, text
 
 _TRACES = ("trace_id", "traceId", "traceID")
 _SPANS = ("span_id", "spanId", "spanID", "id")

@@ -10,12 +10,12 @@ from pydantic import JsonValue
 
 from ...domain.base import Value
 from ...domain.telemetry import Change, LogRecord, MetricSeries, Observations, Span, from_epoch
+from ..fields import Fields
 from .alert import FILE as ALERT
 from .alert import CaseAlert
 from .context import FAILURE, SOURCE
 from .documents import COMPRESSED
 from .dump.files import dump_text
-from .fields import Fields
 from .folder import (
     ACCOUNTS,
     CLUSTER,

@@ -7,11 +7,11 @@ from collections.abc import Callable, Sequence
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Gap, LogRecord
-from ..case_folder.fields import Fields, moment, pick, text
-from ..case_folder.log_fields import read_fields
-from ..case_folder.log_names import MESSAGES
+from ..fields import Fields, moment, pick, text
 from ..log_pages import A_PAGE, LogPages, Page
-from ..log_words import BEGINNINGS, INSIDE, PHRASES
+from ..log_parsing.field_names import MESSAGES
+from ..log_parsing.records import read_fields
+from ..log_parsing.search_words import BEGINNINGS, INSIDE, PHRASES
 from .client import DatadogClient, LogAttributes
 
 _WORDS = (*(f"*{word}*" for word in INSIDE), *(f"{word}*" for word in BEGINNINGS), *map(json.dumps, PHRASES))

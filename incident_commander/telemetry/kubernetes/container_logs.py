@@ -15,9 +15,9 @@ from ...domain.telemetry import LAST_WORDS, LogRecord, Window
 from ...kube.client import Kube
 from ...kube.errors import KubeError
 from ...kube.redaction import Redactors
-from ..case_folder.fields import moment
-from ..case_folder.log_fields import fields_in, time_in
-from ..log_line import read_line
+from ..fields import moment
+from ..log_parsing.lines import read_line
+from ..log_parsing.records import fields_in, time_in
 from .states import chronic_pods, has_failed
 
 MOST_LOGS = 48

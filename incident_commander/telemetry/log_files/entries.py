@@ -6,8 +6,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from ..case_folder.log_fields import fields_in
-from ..case_folder.log_levels import Level
+from ..log_parsing.levels import Level
+from ..log_parsing.records import fields_in
 from .lines import COMPLAINTS, LONGEST_ENTRY, Line, level
 
 CONTINUATION = re.compile(

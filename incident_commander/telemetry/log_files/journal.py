@@ -6,8 +6,8 @@ import threading
 from collections.abc import Sequence
 from subprocess import DEVNULL, PIPE, Popen
 
-from ..case_folder.fields import Fields, seconds, text
-from ..case_folder.log_levels import stated_level
+from ..fields import Fields, seconds, text
+from ..log_parsing.levels import stated_level
 from .lines import Line, parse
 
 _COMMAND = ("journalctl", "--output=json", "--all", "--reverse", "--output-fields=MESSAGE,PRIORITY,SYSLOG_IDENTIFIER")

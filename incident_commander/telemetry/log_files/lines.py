@@ -3,12 +3,12 @@
 import re
 from typing import NamedTuple
 
-from ..case_folder.fields import pick, seconds, text
-from ..case_folder.log_errors import errors_in
-from ..case_folder.log_fields import fields_in, flat
-from ..case_folder.log_levels import Level, level_in, level_of, stated_level
-from ..case_folder.log_names import LOG_TIMES, MESSAGES
-from ..log_words import PATTERN
+from ..fields import pick, seconds, text
+from ..log_parsing.errors import errors_in
+from ..log_parsing.field_names import LOG_TIMES, MESSAGES
+from ..log_parsing.levels import Level, level_in, level_of, stated_level
+from ..log_parsing.records import fields_in, flat
+from ..log_parsing.search_words import PATTERN
 from .timestamps import timestamp_in
 
 LONGEST_ENTRY = 65_536  # characters in a line, and in an entry of several lines

@@ -12,7 +12,7 @@ from itertools import pairwise
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Gap, LogRecord
-from ..log_line import read_line
+from ..log_parsing.lines import read_line
 from .entries import Entry, entries_of, sample
 from .files import content, is_old_archive, listed
 from .journal import journal

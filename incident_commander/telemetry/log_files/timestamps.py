@@ -6,7 +6,7 @@ from datetime import UTC, datetime, tzinfo
 from functools import lru_cache
 from zoneinfo import ZoneInfo
 
-from ..case_folder.fields import seconds
+from ..fields import seconds
 
 _AHEAD_SECONDS = 60 * 86400  # a date without a year that is further after the window belongs to the year before
 _MONTH = "(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)"

@@ -16,11 +16,11 @@ from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
 from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
 from ...domain.texts.messages import some_of
-from ..case_folder.fields import Fields, moment
-from ..case_folder.log_levels import stated_level
+from ..fields import Fields, moment
 from ..json_api import ApiError
-from ..log_line import read_line
-from ..log_words import PATTERN
+from ..log_parsing.levels import stated_level
+from ..log_parsing.lines import read_line
+from ..log_parsing.search_words import PATTERN
 from ..ttl_cache import TtlCache
 from .client import LokiClient, Stream
 from .services import LokiServices, StreamGroup

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from ...domain.alert import PRACTICE_RUN_LABEL
 from ...domain.base import ServiceName
-from ..case_folder.fields import service
+from ..fields import service
 from ..prometheus.naming import Label
 from ..ttl_cache import TtlCache
 from .client import LokiClient

@@ -5,9 +5,9 @@ from collections.abc import Mapping
 from pydantic import JsonValue
 
 from ...domain.telemetry import LogRecord
-from ..case_folder.fields import Fields, moment
-from ..case_folder.log_fields import flat, is_line, layers, read_fields, service_in, time_in
-from ..case_folder.log_names import HOSTS, LOGGERS, PARSED
+from ..fields import Fields, moment
+from ..log_parsing.field_names import HOSTS, LOGGERS, PARSED
+from ..log_parsing.records import flat, is_line, layers, read_fields, service_in, time_in
 
 UNUSED = (
     "agent", "ecs", "input", "data_stream", "elastic_agent", "host.ip", "host.mac", "host.os", "kubernetes.annotations",

@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 
 from pydantic import JsonValue
 
-from ..case_folder.log_names import LEVEL_NAMES, OPENTELEMETRY_NUMBERS, PARSED, SYSLOG_NUMBERS, TEXTS
-from ..log_words import BEGINNINGS, INSIDE, PHRASES
+from ..log_parsing.field_names import LEVEL_NAMES, OPENTELEMETRY_NUMBERS, PARSED, SYSLOG_NUMBERS, TEXTS
+from ..log_parsing.search_words import BEGINNINGS, INSIDE, PHRASES
 
 TIME = "@timestamp"
 OTHER_TIMES = ("time", "timestamp", "observedTimestamp", "observedTime")

@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 from pydantic import JsonValue
 
 from incident_commander.telemetry.case_folder.context import read_commits, read_deploys, read_topology
-from incident_commander.telemetry.case_folder.fields import moment, number, seconds, shown, text
 from incident_commander.telemetry.case_folder.logs import read_logs, read_patterns
 from incident_commander.telemetry.case_folder.status import read_status
 from incident_commander.telemetry.case_folder.traces import read_traces
+from incident_commander.telemetry.fields import moment, number, seconds, shown, text
 
 NOON = datetime(2026, 3, 2, 12, tzinfo=UTC)
 

@@ -8,7 +8,7 @@ import pytest
 
 from incident_commander.bench.sources import LONG_LINES
 from incident_commander.domain.telemetry import Incomplete, Window
-from incident_commander.telemetry.case_folder.log_fields import fields_in
+from incident_commander.telemetry.log_parsing.records import fields_in
 from incident_commander.telemetry.loki import LokiAt, LokiSource
 
 from ..json_server import Reply

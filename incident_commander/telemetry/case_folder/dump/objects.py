@@ -13,8 +13,8 @@ from pydantic import JsonValue, ValidationError
 from ....domain.base import JsonObject, UtcDatetime
 from ....domain.cluster import KINDS, ClusterState, Custom, Event, Node, Object, Part, Pod, StoredRevision, Workload
 from ....domain.cluster.workloads import RevisionData
+from ...fields import shown
 from ..documents import Skipped, Unusable
-from ..fields import shown
 from .fields import END, ITEM, Field
 from .syntax import ContainerLog
 

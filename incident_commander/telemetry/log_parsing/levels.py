@@ -7,8 +7,8 @@ from typing import Literal
 
 from pydantic import JsonValue
 
-from .fields import Fields, name_of, number
-from .log_names import LEVELS, OPENTELEMETRY_NUMBERS, SYSLOG_NUMBERS
+from ..fields import Fields, name_of, number
+from .field_names import LEVELS, OPENTELEMETRY_NUMBERS, SYSLOG_NUMBERS
 
 Level = Literal["DEBUG", "INFO", "WARN", "ERROR", "FATAL"]
 

@@ -9,10 +9,10 @@ from pydantic import JsonValue
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import LogRecord
-from .fields import Fields, moment, name_of, others, pick, service, text
-from .log_errors import errors_in, is_error, with_errors
-from .log_levels import is_crash, level_in, stated_level
-from .log_names import LEVELS, LOG_SERVICES, LOG_TIMES, MESSAGES, PARSED, RAW
+from ..fields import Fields, moment, name_of, others, pick, service, text
+from .errors import errors_in, is_error, with_errors
+from .field_names import LEVELS, LOG_SERVICES, LOG_TIMES, MESSAGES, PARSED, RAW
+from .levels import is_crash, level_in, stated_level
 
 _DEEPEST, _MOST_WRAPPED, _MOST_PAIRS = 8, 3, 100
 _LONGEST_PREFIX = 120

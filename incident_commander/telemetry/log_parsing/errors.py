@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from pydantic import JsonValue
 
-from ..stack_traces import cause_first, led_by, root_causes, summary
-from .fields import Fields, pick, text
+from ..fields import Fields, pick, text
+from .stack_traces import cause_first, led_by, root_causes, summary
 
 _ERROR = re.compile(
     r"(?:(?:attr(?:ibutes)?|fields|context|extra|meta(?:data)?|data|details|payload|properties|record|log)\.){0,2}_?"

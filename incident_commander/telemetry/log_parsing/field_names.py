@@ -1,6 +1,6 @@
 """Lists the field names that loggers and collectors use in log lines. In each list, the first match is used."""
 
-from .fields import TIMES
+from ..fields import TIMES
 
 PARSED = ("jsonPayload", "log_processed", "json", "structured", "parsed")
 """The names of the objects in which collectors store a line's parsed fields."""

@@ -5,10 +5,10 @@ from datetime import datetime
 
 from pydantic import JsonValue
 
-from ..domain.base import ServiceName
-from ..domain.telemetry import LogRecord
-from .case_folder.fields import SERVICES, TIMES, Fields, name_of
-from .case_folder.log_fields import fields_in, read_fields
+from ...domain.base import ServiceName
+from ...domain.telemetry import LogRecord
+from ..fields import SERVICES, TIMES, Fields, name_of
+from .records import fields_in, read_fields
 
 
 def read_line(

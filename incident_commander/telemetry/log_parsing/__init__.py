@@ -1,0 +1,1 @@
+"""Parses log lines into records, for live sources and case folders alike."""
