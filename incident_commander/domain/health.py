@@ -4,6 +4,7 @@ from typing import Literal, Self
 
 from .base import Value
 
+ON_CALL_PATH = "/ops/on-call"
 SETUP_PATH = "/ops/setup"
 STATE_NAMES = {"down": "Down", "degraded": "Degraded", "ok": "Healthy", "off": "Not set up"}
 """The display name of each health state, worst first. A dependency that is not set up does not count as failed."""

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 
-from ..domain.health import SETUP_PATH, HealthRow
+from ..domain.health import ON_CALL_PATH, SETUP_PATH, HealthRow
 from ..domain.notification import Notification
 from ..domain.texts import wording as text
 from ..domain.texts.messages import as_sentence
@@ -11,7 +11,6 @@ from .reachability import has_fallback, lost_routes
 from .routes.routing import RouteCriteria, Routing
 
 NAME = "notifications"
-ON_CALL_PATH = "/ops/on-call"
 _MOST_EXPLAINED = 2
 LATE = timedelta(seconds=30)
 """If a page has waited this long, notifications are reported as degraded even if no channel has failed."""

@@ -20,21 +20,29 @@ class LostRoutes:
 
     Attributes:
         numbers: Their positions in the routes file.
-        stand_ins: The people who would be paged instead for the first of them, and whose channels are not failing.
+        stand_ins: The people who would be paged instead, and whose channels are not failing.
+        without_stand_ins: The positions of the routes for which there is no such person.
     """
 
     numbers: tuple[int, ...]
     stand_ins: tuple[str, ...]
+    without_stand_ins: tuple[int, ...]
 
     @property
     def description(self) -> str:
         """Sentences that say what is wrong, what happens to an alert, and what to do."""
         more = f" or on {counted(len(self.numbers) - 1, 'other route')}" if len(self.numbers) > 1 else ""
         routes = f"route {self.numbers[0]}{more}"
-        instead = "No admin and nobody else on call can be reached either."
-        if self.stand_ins:
-            instead = f"They page {some_of(self.stand_ins, _MOST_NAMED)} instead."
-        return f"{REACHES_NOBODY}: nobody on {routes} has a working channel. {instead} Add or repair a channel."
+        return f"{REACHES_NOBODY}: nobody on {routes} has a working channel. {self._outcome} Add or repair a channel."
+
+    @property
+    def _outcome(self) -> str:
+        if not self.stand_ins:
+            return "No admin and nobody else on call can be reached either."
+        names = some_of(self.stand_ins, _MOST_NAMED)
+        if self.without_stand_ins:
+            return f"They page {names} instead, but on route {self.without_stand_ins[0]} nobody else can be reached."
+        return f"They page {names} instead."
 
 
 def lost_routes(routing: Routing, failing: Collection[str], now: datetime) -> LostRoutes | None:
@@ -51,16 +59,25 @@ def lost_routes(routing: Routing, failing: Collection[str], now: datetime) -> Lo
                 lost[number] = chain
     if not lost:
         return None
-    chain = lost[min(lost)]
-    steps = (*chain.steps, *fallback_chain(routing, chain, RouteCriteria("critical"), now).steps)
-    return LostRoutes(tuple(lost), _working((each for step in steps for each in step), failing))
+    stand_ins = {number: _stand_ins(routing, chain, failing, now) for number, chain in lost.items()}
+    return LostRoutes(
+        numbers=tuple(lost),
+        stand_ins=tuple(dict.fromkeys(name for names in stand_ins.values() for name in names)),
+        without_stand_ins=tuple(number for number, names in stand_ins.items() if not names),
+    )
 
 
 def has_fallback(routing: Routing, failing: Collection[str], now: datetime) -> bool:
     """Return whether a page would reach a person even if its own route reached nobody."""
     if lost := lost_routes(routing, failing, now):
-        return bool(lost.stand_ins)
+        return not lost.without_stand_ins
     return bool(_working((*admins(routing), *on_call(routing, now)), failing))
+
+
+def _stand_ins(routing: Routing, chain: Chain, failing: Collection[str], now: datetime) -> tuple[str, ...]:
+    """Return the people with a working channel whom a lost route's chain or its fallback would page."""
+    steps = (*chain.steps, *fallback_chain(routing, chain, RouteCriteria("critical"), now).steps)
+    return _working((each for step in steps for each in step), failing)
 
 
 def _working(recipients: Iterable[Recipient], failing: Collection[str]) -> tuple[str, ...]:

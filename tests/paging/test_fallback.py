@@ -4,8 +4,10 @@ import pytest
 
 from incident_commander.access.accounts import Accounts
 from incident_commander.domain.settings import Settings
+from incident_commander.paging.decisions.due_pages import page
+from incident_commander.paging.decisions.histories import paging_inputs
 from incident_commander.paging.personal.service import PersonalChannels
-from incident_commander.paging.reachability import REACHES_NOBODY
+from incident_commander.paging.reachability import REACHES_NOBODY, has_fallback, lost_routes
 from incident_commander.views.dashboard.health import health_summary
 
 from .team import team
@@ -112,3 +114,34 @@ async def test_neither_a_mute_nor_a_lost_warning_pages_the_fallback(tmp_path, se
         shop.down = {"chat"}
         assert await shop.fire("Errors", severity, service) == await shop.wait(60) == []
         assert (await notifications_row(shop)).state != "down"
+
+
+async def test_an_admin_who_is_not_in_the_routes_gets_updates_after_acknowledging(tmp_path):
+    async with team(tmp_path, '[[routes]]\nnotify = "ana"', people=ONLY_ANA) as shop:
+        personal = PersonalChannels(shop.database, shop.notifications.routing, Settings())
+        await Accounts(shop.database).invite("Zoe", "admin", "setup")
+        await personal.put_template("SMS", "json://sms.example/{phone}", "setup")
+        await personal.add_address("Zoe", "SMS", "+4915112345678")
+        await shop.fire("Errors")
+        await shop.acknowledge_for_team("Errors", "Zoe")
+        await shop.wait(600)
+        incident = await shop.incident("Errors")
+        routing = shop.notifications.routing
+        async with shop.database.read() as unit:
+            incident, history, known, silences, _ = await paging_inputs(unit, routing, incident.id, shop.now)
+        plan = page(incident, history, known, routing, silences, shop.now)
+        (channel,) = routing.directory.unlisted["Zoe"].channels
+        assert channel in plan.audience
+
+
+async def test_the_fallback_must_work_for_every_lost_route(tmp_path):
+    # The first route pages everybody who is on call, so its fallback is everybody else. That of the second is Ben.
+    routes = 'routes = [{ services = "db", notify = ["ana", "ben"] }, { notify = "ana" }]'
+    people = "".join(f'people.{name}.notify = "json://{name}.example"\n' for name in ("ana", "ben", "cy"))
+    async with team(tmp_path, routes, people=people) as shop:
+        routing = shop.notifications.routing
+        failing = {*routing.named["ana"].channels, *routing.named["ben"].channels}
+        assert not has_fallback(routing, failing, shop.now)
+        description = lost_routes(routing, failing, shop.now).description
+        assert "They page cy instead, but on route 2 nobody else can be reached." in description
+        assert has_fallback(routing, routing.named["ana"].channels, shop.now)

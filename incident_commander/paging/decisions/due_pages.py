@@ -133,8 +133,7 @@ def page(
         found.paged = IncidentEscalations(sequence=history.sequence, escalations=escalations)
     if routes:
         found.routes, found.holder = routes, holder_of(history.responsibility.acknowledgements, routes.values())
-        holders = dict.fromkeys(each.holder for each in routes.values() if not each.unseen)
-        found.audience += first_channels(routing.named[name] for name in holders if name in routing.named)
+        found.audience += _channels_of_holders(routes.values(), routing)
     elif not history.firing:
         _without_alerts(found, incident, history, routing, silences, now)
     if incident.silenced_until is not None and history.firing:
@@ -146,6 +145,13 @@ def page(
 def _chain_of(routed: RouteAlerts, routing: Routing, now: datetime) -> Chain:
     chain = routing.chain(routed.route, now, "medium" if routed.may_wait else "critical")
     return routing.handed_over(chain, routed.handover.to, routed.handover.by) if routed.handover else chain
+
+
+def _channels_of_holders(routes: Collection[RouteAlerts], routing: Routing) -> tuple[str, ...]:
+    """Return the channels of the people who acknowledged these routes, even if the routes file does not list them."""
+    names = dict.fromkeys(each.holder for each in routes if not each.unseen)
+    holders = (routing.named.get(name) or routing.directory.unlisted.get(name) for name in names)
+    return first_channels(each for each in holders if each is not None)
 
 
 def _unanswered_channels(escalations: Mapping[str, Escalation], routes: Mapping[str, RouteAlerts]) -> set[str]:

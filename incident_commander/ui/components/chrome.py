@@ -2,6 +2,7 @@
 
 import reflex as rx
 
+from ...domain.health import ON_CALL_PATH
 from ..hosting.links import asset_url
 from ..operator import OperatorState
 from ..ops import controls
@@ -15,7 +16,7 @@ from .panels import event_button
 from .toasts import toasts
 
 _PAGES = {
-    "/ops/on-call": ("On call", "phone-call"),
+    ON_CALL_PATH: ("On call", "phone-call"),
     "/ops/automation": ("Automation", "bot"),
     "/ops/practice": ("Practice", "flask-conical"),
     "/ops/setup": ("Setup", "list-checks"),

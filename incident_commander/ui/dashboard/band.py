@@ -2,6 +2,7 @@
 
 import reflex as rx
 
+from ...domain.health import ON_CALL_PATH
 from ...views.pages.address import PATHS
 from ..components.icons import icon
 from ..ops.state import LiveState
@@ -25,7 +26,7 @@ def status_band() -> rx.Component:
         ),
         rx.el.p(
             rx.el.span(band.people),
-            rx.el.a(rx.cond(band.unstaffed, "Add a rotation", "View the schedule"), href="/ops/on-call"),
+            rx.el.a(rx.cond(band.unstaffed, "Add a rotation", "View the schedule"), href=ON_CALL_PATH),
             rx.cond(
                 (health.state == "down") | (health.state == "degraded"),
                 rx.el.a(health.note, href=PATHS["system"]),

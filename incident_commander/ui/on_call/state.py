@@ -9,6 +9,7 @@ import reflex as rx
 from sqlalchemy.exc import SQLAlchemyError
 
 from ...domain.base import Value, utc_now
+from ...domain.health import ON_CALL_PATH
 from ...domain.matchers import parse_matchers
 from ...paging.on_call.changes import Unconfirmed
 from ...paging.on_call.overrides import OverrideAsked
@@ -26,7 +27,7 @@ from .reading import ChangeRow, read_page
 from .route_rows import RouteRow, route_row
 from .rows import EVERYBODY, RecipientRow, ScheduleCard
 
-PATH = "/ops/on-call"
+PATH = ON_CALL_PATH
 CONTROL = f"{TOAST}on-call"
 TEST = "test page:"
 """The name prefix of the control that sends a test page. The recipient's name is appended to the prefix."""

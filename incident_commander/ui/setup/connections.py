@@ -2,6 +2,7 @@
 
 import reflex as rx
 
+from ...domain.health import ON_CALL_PATH
 from ...ingest.sources import ENDPOINTS
 from ...onboarding import snippets
 from ...onboarding.entries import LONGEST_NAME
@@ -177,7 +178,7 @@ def notifications() -> rx.Component:
             "You can also use any of more than 100 ",
             rx.el.a("Apprise URLs", href="https://appriseit.com/services/", target="_blank", rel="noreferrer"),
             ". To page people on a rotation, set up ",
-            rx.el.a("on-call schedules", href="/ops/on-call"),
+            rx.el.a("on-call schedules", href=ON_CALL_PATH),
             ".",
         ),
     )
