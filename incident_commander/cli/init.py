@@ -18,7 +18,7 @@ from ..onboarding.entries import NotSaved
 from ..onboarding.origins import origin_of
 from ..onboarding.saved import load_saved
 from ..onboarding.snippets import NOTIFICATION_EXAMPLES, alertmanager_config
-from ..onboarding.starter_files import StarterFile, starter_files
+from ..onboarding.starter_files import StarterFile, starter_files, starter_policy
 from ..operating.data_folder import prepare_data_folder
 from ..store import Database, migrate
 from ..store.migrations import has_schema
@@ -29,6 +29,8 @@ from ..views.coverage import CONFIRMING, graph_lines
 from .installed import on_database, person, saved_settings
 
 _FROM_FILE = "Write @FILE to read it from a file."
+SEARCH_SECONDS = 120.0
+"""The time limit for the search for services. The discovery in Prometheus alone may take a minute."""
 
 
 def init(
@@ -66,10 +68,21 @@ def init(
     if asks and (inferred := unconfirmed(found.coverage)):
         steps.ask_to_confirm(inferred)
     services = sorted({*found.services, *filter(None, map(str.strip, service or ()))})
-    files = starter_files(services, found.coverage.topology)
+    is_unreadable = found.has_failures and not services
+    files = _policy_only() if is_unreadable else starter_files(services, found.coverage.topology)
     written = [each for each in files if _write(folder / each.name, each.text, overwrite=overwrite, asks=asks)]
     _print_next_steps(settings, folder, written, is_new=is_new)
-    raise typer.Exit(0 if all(saved) else 1)
+    raise typer.Exit(0 if all(saved) and not is_unreadable else 1)
+
+
+def _policy_only() -> tuple[StarterFile, ...]:
+    """Explain why the files that list services are left out, and return the remaining starter file."""
+    typer.echo(
+        "routes.toml and topology.toml were not written, because they would list no services. Fix the problem above "
+        "and run this command again, or name your services with --service.",
+        err=True,
+    )
+    return (starter_policy(),)
 
 
 def _open_installation(settings: Settings) -> bool:
@@ -151,14 +164,16 @@ class _Steps:
         async def search(database: Database) -> Discovery:
             sources = sources_of(self._settings, NoTelemetry(), None, await load_saved(database, self._settings))
             try:
-                return await discover(sources)
+                return await discover(sources, SEARCH_SECONDS)
             finally:
                 await sources.close()
 
+        typer.echo("Searching for services...")
         found = on_database("the services cannot be discovered", search)
         for row in found.rows:
-            typer.echo(row.detail if row.name in row.detail else f"{row.name}: {row.detail}", err=row.state != "ok")
-        typer.echo(_printable(found.summary) if found.rows else "No metrics are connected, so no service was found.")
+            line = row.detail if row.name in row.detail else f"{row.name}: {row.detail}"
+            typer.echo(_printable(line), err=row.state != "ok")
+        typer.echo(_printable(found.summary))
         return found
 
     def _apply(self, change: Callable[[Changes], Awaitable[str]]) -> bool:

@@ -15,18 +15,19 @@ from ..actions.policy_file import PolicyError, load_policy
 from ..domain.base import ServiceName
 from ..domain.health import SETUP_PATH, HealthRow
 from ..domain.settings import Settings
+from ..domain.telemetry import Gap
 from ..domain.texts.messages import as_sentence, some_of
 from ..domain.texts.wording import counted
 from ..telemetry.source import NOT_ASKED, SourceState
 from ..telemetry.sources import Sources
-from .coverage import Coverage, read_coverage
+from .coverage import HOW_TO_ADD_SERVICES, MAY_BE_INCOMPLETE, UNREADABLE, Coverage, read_coverage
 
 if TYPE_CHECKING:
     from ..aws import Handlers
     from ..reasoning.services_check import ServicesCheck
 
 DISCOVERY_SECONDS = 30.0
-"""The overall time limit for discovering services."""
+"""The overall time limit for discovering services while somebody waits for the test of a connection."""
 DISCOVERY_WINDOW = timedelta(minutes=10)
 NO_POLICY = HealthRow(
     name="policy",
@@ -39,38 +40,67 @@ _MOST_NAMED = 12
 
 @dataclass(frozen=True, slots=True)
 class Discovery:
-    """The state of each telemetry source, and the services and dependencies that the sources report."""
+    """The state of each telemetry source, and the services and dependencies that the sources report.
+
+    Attributes:
+        rows: The state of each source, followed by the other reasons for missing data.
+        has_failures: Whether a reading timed out, failed or was incomplete, so that services may be missing.
+    """
 
     rows: tuple[HealthRow, ...]
     services: tuple[ServiceName, ...] = ()
     coverage: Coverage = Coverage()  # noqa: RUF009 - it is immutable
+    has_failures: bool = False
 
     @property
     def summary(self) -> str:
         """A sentence that summarises the discovered services."""
-        if not self.services and any(row.state == "down" for row in self.rows):
-            return "The services could not be read."
-        if not self.services:
-            return f"No service was found in the metrics of the last {DISCOVERY_WINDOW.seconds // 60} minutes."
-        return f"Found {counted(len(self.services), 'service')}: {some_of(self.services, _MOST_NAMED)}."
+        if self.services:
+            listing = f"Found {counted(len(self.services), 'service')}: {some_of(self.services, _MOST_NAMED)}."
+            return f"{listing} {MAY_BE_INCOMPLETE}" if self.has_failures else listing
+        if self.has_failures:
+            return UNREADABLE
+        if not self.rows:
+            return f"No metrics are connected, so no service was found. {HOW_TO_ADD_SERVICES}"
+        minutes = DISCOVERY_WINDOW.seconds // 60
+        return f"No service was found in the metrics of the last {minutes} minutes. {HOW_TO_ADD_SERVICES}"
 
 
-async def discover(sources: Sources) -> Discovery:
+async def discover(sources: Sources, limit_seconds: float = DISCOVERY_SECONDS) -> Discovery:
     """Query each source, and find the services that have recent telemetry or appear in the topology."""
     rows: tuple[HealthRow, ...] = ()
-    coverage = Coverage()
     try:
-        async with asyncio.timeout(DISCOVERY_SECONDS):
+        async with asyncio.timeout(limit_seconds):
             rows = source_rows(await sources.check())
             if all(row.state == "down" for row in rows):
-                return Discovery(rows)
+                return Discovery(rows, has_failures=bool(rows))
             coverage = await read_coverage(sources.live(DenyAll()), DISCOVERY_WINDOW)
-        if any(gap.signal == "metrics" and not gap.has_no_source for gap in coverage.gaps):
-            rows = source_rows(sources.seen())  # they say why the metrics could not be read
     except TimeoutError:
-        detail = f"The search for services took longer than {DISCOVERY_SECONDS:g} seconds and was stopped."
-        rows += (HealthRow(name="services", state="degraded" if rows else "down", detail=detail),)
-    return Discovery(rows, tuple(each.service for each in coverage.services), coverage)
+        detail = (
+            f"The search for services took longer than {limit_seconds:g} seconds and was stopped. Try again when this "
+            "machine and your telemetry sources are less busy, or run `incident-commander doctor --services`, which "
+            "waits longer."
+        )
+        timed_out = HealthRow(name="services", state="degraded" if rows else "down", detail=detail)
+        return Discovery((*rows, timed_out), has_failures=True)
+    if any(gap.signal == "metrics" for gap in coverage.failures):
+        rows = source_rows(sources.seen())  # they say why the metrics could not be read
+    unexplained = [gap for gap in coverage.failures if not _is_explained(gap, rows)]
+    return Discovery(
+        rows=(*rows, *map(gap_row, unexplained)),
+        services=tuple(each.service for each in coverage.services),
+        coverage=coverage,
+        has_failures=bool(coverage.failures) or any(row.state == "down" for row in rows),
+    )
+
+
+def _is_explained(gap: Gap, rows: Sequence[HealthRow]) -> bool:
+    return any(row.state != "ok" and gap.reason.lower() in row.detail.lower() for row in rows)
+
+
+def gap_row(gap: Gap) -> HealthRow:
+    """Return a health row that says why some telemetry is missing, and what to do."""
+    return HealthRow(name=gap.signal, state="degraded", detail=as_sentence(f"{gap.reason}; {gap.remedy}"))
 
 
 def source_rows(states: Sequence[SourceState]) -> tuple[HealthRow, ...]:

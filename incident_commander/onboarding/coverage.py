@@ -30,6 +30,11 @@ COSTS = {
 MOST_SERVICES, MOST_ITEMS = 50, 20
 """How many services are shown in detail, and how many items of each list. Only what is shown can be confirmed."""
 FRESH_SECONDS = 120.0  # how long the Setup page shows a result before it reads the telemetry again
+UNREADABLE = "The services could not be read."
+MAY_BE_INCOMPLETE = "The list may be incomplete, because some telemetry could not be read."
+HOW_TO_ADD_SERVICES = "Connect a Prometheus that scrapes your services, or list them in IC_TOPOLOGY_FILE."
+_LISTING_SIGNALS = ("metrics", "topology")
+"""The kinds of telemetry from which most services are discovered."""
 _FAILURES = word_set("error errors err 5xx failed failure failures fault faults exception exceptions")
 
 
@@ -58,6 +63,12 @@ class Coverage(Value):
     machines: tuple[Machine, ...] = ()
     ignored: dict[str, str] = Field(default_factory=dict)
     topology: Topology = Field(default=Topology(), exclude=True)
+
+    @property
+    def failures(self) -> tuple[Gap, ...]:
+        """The readings that failed or were incomplete, starting with those that list the services."""
+        failures = (gap for gap in self.gaps if not gap.has_no_source)
+        return tuple(sorted(failures, key=lambda gap: gap.signal not in _LISTING_SIGNALS))
 
 
 @dataclass(slots=True)

@@ -57,8 +57,13 @@ def starter_files(services: Sequence[str], topology: Topology) -> tuple[StarterF
     return (
         StarterFile("routes.toml", "notify_file", _routes(services)),
         StarterFile("topology.toml", "topology_file", _topology(services, topology)),
-        StarterFile("policy.toml", "policy_file", ask_first_policy()),
+        starter_policy(),
     )
+
+
+def starter_policy() -> StarterFile:
+    """Return the initial policy file, which does not depend on the services."""
+    return StarterFile("policy.toml", "policy_file", ask_first_policy())
 
 
 def ask_first_policy() -> str:

@@ -1,31 +1,50 @@
 """Puts the services, their calls and their telemetry into words, for the terminal and the Setup page."""
 
-from ..domain.telemetry import Inference
+from collections.abc import Sequence
+
+from ..domain.telemetry import Gap, Inference
 from ..domain.texts.messages import some_of
 from ..domain.texts.wording import one_line
 from ..onboarding.corrections import Claim
-from ..onboarding.coverage import COSTS, MOST_ITEMS, MOST_SERVICES, Coverage, ServiceCoverage
+from ..onboarding.coverage import (
+    COSTS,
+    HOW_TO_ADD_SERVICES,
+    MOST_ITEMS,
+    MOST_SERVICES,
+    UNREADABLE,
+    Coverage,
+    ServiceCoverage,
+)
 from .terminal import wrapped
 
 CONFIRMING = "The conditions of your policy use only the items that you confirm or correct."
+_NO_SERVICES = f"No service was found in the telemetry of the last hour. {HOW_TO_ADD_SERVICES}"
 _LONGEST_NAME = 80
 
 
-def coverage_text(coverage: Coverage) -> str:
-    """Format the coverage as a table, followed by the graph, the consequences of missing telemetry and any errors."""
+def coverage_text(coverage: Coverage, advice: Sequence[Gap] = ()) -> str:
+    """Format the coverage as a table, followed by the graph, the consequences of missing telemetry and any errors.
+
+    Args:
+        advice: Problems with the sources' configuration, which did not make a reading fail.
+    """
+    problems = [one_line(f"{gap.signal}: {gap.reason}; {gap.remedy}", 2000) for gap in (*coverage.gaps, *advice)]
+    graph = graph_lines(coverage, reasons=True)
+    if coverage.services:
+        costs = [f"Without {kind}: {cost}." for kind, cost in coverage.costs.items()]
+        parts = [_table(coverage), graph, costs, problems]
+    else:
+        parts = [[UNREADABLE if coverage.failures else _NO_SERVICES], problems, graph]
+    return "\n\n".join("\n".join(part) for part in parts if part)
+
+
+def _table(coverage: Coverage) -> list[str]:
     rows = [("service", (*COSTS, "probe"))]
     for each in coverage.services[:MOST_SERVICES]:
         cells = (*(kind in each.read for kind in COSTS), each.is_probed)
         rows.append((one_line(each.service, _LONGEST_NAME), tuple("yes" if cell else "-" for cell in cells)))
     width = max(len(name) for name, _ in rows)
-    table = [f"{name:{width}}  {' '.join(f'{cell:8}' for cell in cells)}".rstrip() for name, cells in rows]
-    parts = (
-        table if coverage.services else ["No service was found in the telemetry of the last hour."],
-        graph_lines(coverage, reasons=True),
-        [f"Without {kind}: {cost}." for kind, cost in coverage.costs.items()],
-        [one_line(f"{gap.signal}: {gap.reason}; {gap.remedy}", 2000) for gap in coverage.gaps],
-    )
-    return "\n\n".join("\n".join(part) for part in parts if part)
+    return [f"{name:{width}}  {' '.join(f'{cell:8}' for cell in cells)}".rstrip() for name, cells in rows]
 
 
 def graph_lines(coverage: Coverage, *, reasons: bool = False) -> list[str]:

@@ -8,9 +8,9 @@ from ..domain.health import HealthRow
 from ..domain.incident import TEST_SOURCE
 from ..domain.settings import Settings
 from ..domain.texts import wording as text
-from ..domain.texts.messages import as_sentence
-from ..onboarding.checks import NO_POLICY, source_rows
+from ..onboarding.checks import NO_POLICY, gap_row, source_rows
 from ..onboarding.corrections import unconfirmed
+from ..onboarding.coverage import HOW_TO_ADD_SERVICES, UNREADABLE
 from ..onboarding.origins import origin_of
 from ..paging.health import NAME as NOTIFICATIONS
 from .on_call.overview import service_of
@@ -18,6 +18,8 @@ from .operations import Operations
 
 State = Literal["todo", "done", "problem"]
 REQUIRED = ("alerts", "metrics", "notifications")
+_MAX_FAILURES = 3
+"""How many failed readings the services step shows. One outage often causes many similar failures."""
 
 _SENDERS = {
     "alertmanager": "Alertmanager", "prometheus": "Prometheus", "sns": "Amazon SNS", "pagerduty": "a PagerDuty sender",
@@ -153,12 +155,16 @@ def _services(operations: Operations) -> Step:
     latest = operations.setup.latest
     if not latest.refresh(operations.setup.connections.environment):
         return Step(status="Reading the services from the last hour of telemetry…")
-    gaps = [(gap.signal, f"{gap.reason}; {gap.remedy}") for gap in latest.coverage.gaps if not gap.has_no_source]
-    rows = tuple(HealthRow(name=name, state="degraded", detail=as_sentence(detail)) for name, detail in gaps[:3])
-    found, waiting = len(latest.coverage.services), len(unconfirmed(latest.coverage))
+    coverage = latest.coverage
+    rows = tuple(map(gap_row, coverage.failures[:_MAX_FAILURES]))
+    if not coverage.services:
+        if rows:
+            return Step(state="problem", status=UNREADABLE, rows=rows)
+        return Step(status=f"No service has been found yet. {HOW_TO_ADD_SERVICES}")
+    waiting = len(unconfirmed(coverage))
     review = f", with {text.counted(waiting, 'inferred item')} to review" if waiting else ""
-    status = f"Found {text.counted(found, 'service')}{review}." if found else "No service has been found yet."
-    return Step(state="done" if found and not waiting else "todo", status=status, rows=rows)
+    status = f"Found {text.counted(len(coverage.services), 'service')}{review}."
+    return Step(state="todo" if waiting else "done", status=status, rows=rows)
 
 
 async def _notifications(operations: Operations) -> Step:
