@@ -5,7 +5,6 @@ from collections.abc import Sequence
 from datetime import timedelta
 
 from ..analysis.call_graph import CallGraph
-from ..analysis.defects.finding import LATENT
 from ..analysis.root_cause.reading import IncidentReading
 from ..domain.account import Resource
 from ..domain.base import ServiceName
@@ -36,7 +35,7 @@ def defects_seen(observations: Observations) -> tuple[Defect, ...]:
 
     Defects are attributed to services in the same way as in the diagnosis.
     """
-    return tuple(each.defect for each in IncidentReading(observations).defects if each.finding.certainty > LATENT)
+    return tuple(each.stored for each in IncidentReading(observations).defects if not each.is_latent)
 
 
 def cure_for(defect: Defect) -> ActionName | None:

@@ -97,7 +97,7 @@ def _is_fixed(defect: Defect | None, observations: Observations) -> bool:
     """Return whether a defect in an AWS account has disappeared from its current state."""
     if defect is None or not defect.account:
         return False
-    found = (each.defect for each in IncidentReading(observations).defects)
+    found = (each.stored for each in IncidentReading(observations).defects)
     return all((each.object, each.check) != (defect.object, defect.check) for each in found)
 
 

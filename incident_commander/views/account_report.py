@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from ..analysis.account.defects import causes_in
 from ..analysis.account.view import Account
-from ..analysis.defects.finding import LATENT
 from ..domain.base import UtcDatetime, Value, utc_now
 from ..domain.findings import Defect
 from ..domain.ports import SourceUnavailable, read_or
@@ -66,8 +65,8 @@ async def check_accounts(sources: Sequence["AwsSource"]) -> AccountReport:
         raise SourceUnavailable(*gaps)
     causes = [cause for account in accounts for cause in causes_in(account)]
     return AccountReport(
-        defects=tuple(each.defect for each in causes if each.finding.certainty > LATENT),
-        side_notes=tuple(each.defect for each in causes if each.finding.certainty <= LATENT),
+        defects=tuple(each.stored for each in causes if not each.is_latent),
+        side_notes=tuple(each.stored for each in causes if each.is_latent),
         gaps=tuple(dict.fromkeys(gaps)),
         accounts=tuple(
             CheckedAccount(

@@ -84,7 +84,7 @@ def incident(monkeypatch):
     """Returns the case and the proposed plans for a defect that the diagnosis has confirmed."""
 
     def make(found, alerting, *metrics, resources=RESOURCES):
-        seen = SimpleNamespace(defects=[SimpleNamespace(defect=found, finding=SimpleNamespace(certainty=1.0))])
+        seen = SimpleNamespace(defects=[SimpleNamespace(stored=found, is_latent=False)])
         cause = Hypothesis(rank=1, service=found.service, fault=found.fault, probability=0.95, defect=found)
         confirmed = Diagnosis(verdict="confirmed", hypotheses=(cause,))
         findings = diagnosis.DiagnosisFindings(diagnosis=confirmed, nothing=0.0, evidence=(), confidence=0.95)
@@ -248,7 +248,7 @@ def test_a_rollback_is_opposed_if_it_would_undo_a_later_deployment(incident):
 
 def test_a_restart_is_opposed_while_a_dependency_has_another_defect(incident):
     case, plans = incident(defect("web", Cure(action="restart", resource=WEB)), "web", errors("web"))
-    other = SimpleNamespace(defect=defect("db", affected=("web",)), finding=SimpleNamespace(certainty=1.0))
+    other = SimpleNamespace(stored=defect("db", affected=("web",)), is_latent=False)
     cures.IncidentReading(case.observations).defects.append(other)
     assert "because of another defect: db is broken" in panel.vote("prediction", case, plans).judgement.reason
     assert panel.vote("prediction", case, plans).judgement.choice == plans[-1].digest != plans[0].digest

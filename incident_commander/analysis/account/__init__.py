@@ -1,1 +1,1 @@
-"""Finds the defects in an AWS account. The checks return the same findings as those of Kubernetes clusters."""
+"""Finds the defects in an AWS account. The checks return the same type as those of Kubernetes clusters."""

@@ -1,93 +1,129 @@
-"""Runs the checks of an AWS account, and merges their findings into one defect for each cause."""
+"""Runs the checks of an AWS account, and merges their results into one defect for each cause."""
 
 from dataclasses import replace
 
 from ...domain.base import ServiceName
-from ...domain.findings import Defect
 from ..clues import Clue
-from ..cluster.defects import MOST_AFFECTED, Cause
-from ..defects.finding import CERTAIN, LATENT, PROBABLE, Finding
+from ..defects.checking import run_checks
+from ..defects.detected import CERTAIN, PROBABLE, DetectedDefect
 from .checks import CHECKS
 from .checks.changes import changed_setting
-from .view import DETAIL, Account
+from .logged_errors import DETAIL
+from .view import Account
 
-_BESIDE_DEPENDENCY = 0.45
-"""The certainty of a mere symptom in a service, while one of its dependencies is abnormal too."""
-_ONLY_A_CHANGE = changed_setting.__name__
+_MAX_CERTAINTY_BESIDE_DEPENDENCY = 0.45
+"""The maximum certainty of a mere symptom in a service while one of its dependencies is abnormal too.
 
-_Found = tuple[str, Finding]
-
-
-def causes_in(account: Account) -> list[Cause]:
-    """Return all defects in an account, the most certain first. What a defect explains is merged into it."""
-    found = [(check.__name__, finding) for check in CHECKS for finding in check(account)]
-    # A defect has an impact if the change that caused it is blamed for a symptom.
-    felt = {each.change.reference: each for _, each in found if each.change and each.certainty >= CERTAIN}
-    found = [(check, _as_felt(each, felt)) for check, each in found]
-    harmful = _without_mere_changes([each for each in found if each[1].certainty > LATENT], account)
-    kept = sorted(harmful, key=_rank)
-    for effect in [*reversed(kept)]:
-        effect = next(each for each in kept if each[1].what == effect[1].what)
-        if cause := next(
-            (each for each in kept if each is not effect and _explains(each, effect, kept, account)), None
-        ):
-            kept[kept.index(cause)] = cause[0], _merged(cause[1], effect[1])
-            kept.remove(effect)
-    latent = {each[1].what: each for each in found if each[1].certainty <= LATENT}
-    causes = (_cause(check, finding, account) for check, finding in (*kept, *latent.values()))
-    return sorted(causes, key=lambda each: -each.finding.certainty)
+It is above `LATENT`, so that the symptom stays a suspect, and below `POSSIBLE`, so that any other defect outranks it.
+"""
 
 
-def _as_felt(finding: Finding, felt: dict[str, Finding]) -> Finding:
-    symptom = felt.get(finding.change.reference) if finding.change and finding.certainty <= LATENT else None
-    if symptom is None or symptom.service != finding.service:
-        return finding
-    return replace(finding, certainty=symptom.certainty, since=symptom.since)
+def causes_in(account: Account) -> list[DetectedDefect]:
+    """Return one defect for each cause in an account, the most certain first. Its effects are merged into it."""
+    detected = _with_impact_of_changes(list(run_checks(CHECKS, account)))
+    with_impact = _without_needless_changes([defect for defect in detected if not defect.is_latent], account)
+    causes = _without_effects(_distinct(with_impact), account)
+    side_notes = _distinct([defect for defect in detected if defect.is_latent])
+    defects = [_linked_to_alerts(_discounted(defect, account), account) for defect in (*causes, *side_notes)]
+    return sorted(defects, key=lambda defect: -defect.certainty)
 
 
-def _rank(found: _Found) -> tuple[bool, float, bool]:
-    finding = found[1]
-    return finding.is_symptom, -finding.certainty, finding.change is None
+def _distinct(defects: list[DetectedDefect]) -> list[DetectedDefect]:
+    """Return one defect for each description."""
+    return list({defect.what: defect for defect in defects}.values())
 
 
-def _without_mere_changes(found: list[_Found], account: Account) -> list[_Found]:
-    """Leave out the changes that another finding describes, and those that are suspected only for want of a defect."""
-    others = [finding for check, finding in found if check != _ONLY_A_CHANGE]
-    described = {each.change.reference for each in others if each.change and not (each.rollout and each.is_symptom)}
-    near = [each for each in others if each.service in account.near and each.certainty >= CERTAIN]
-    is_explained = any(not each.is_symptom for each in near)
-
-    def is_needed(finding: Finding) -> bool:
-        if finding.change and finding.change.reference in described:
-            return False
-        return not (
-            near if finding.certainty < PROBABLE else is_explained and (described or finding.certainty < CERTAIN)
-        )
-
-    return list({each[1].what: each for each in found if each[0] != _ONLY_A_CHANGE or is_needed(each[1])}.values())
+def _with_impact_of_changes(defects: list[DetectedDefect]) -> list[DetectedDefect]:
+    """Give a latent defect an impact if the change that caused it is blamed for a symptom of the same service."""
+    symptoms = {defect.change.reference: defect for defect in defects if defect.change and defect.certainty >= CERTAIN}
+    return [_with_impact(defect, symptoms) for defect in defects]
 
 
-def _explains(cause: _Found, effect: _Found, ranked: list[_Found], account: Account) -> bool:
-    one, other = cause[1], effect[1]
-    is_same = bool(one.shared and one.shared == other.shared) or (
-        one.change is not None and other.change is not None and one.change.reference == other.change.reference
-    )
-    if is_same or one.service == other.service:
-        return ranked.index(cause) < ranked.index(effect) and (
-            is_same or other.is_symptom or cause[0] != _ONLY_A_CHANGE or not other.change
-        )
-    is_stronger = one.certainty >= (other.certainty if one.is_symptom else CERTAIN if other.change else PROBABLE)
-    return other.is_symptom and is_stronger and not account.needs(other.service).isdisjoint((one.service, *one.victims))
+def _with_impact(defect: DetectedDefect, symptoms: dict[str, DetectedDefect]) -> DetectedDefect:
+    if not defect.is_latent or not defect.change:
+        return defect
+    symptom = symptoms.get(defect.change.reference)
+    if symptom is None or symptom.service != defect.service:
+        return defect
+    return replace(defect, certainty=symptom.certainty, since=symptom.since)
 
 
-def _merged(cause: Finding, effect: Finding) -> Finding:
-    """Return a finding with one that it explains. It takes over a release that it did not know about."""
+def _is_mere_change(defect: DetectedDefect) -> bool:
+    """Return whether a defect only says that a setting was changed, and not what is wrong with it."""
+    return defect.check == changed_setting.__name__
+
+
+def _without_needless_changes(defects: list[DetectedDefect], account: Account) -> list[DetectedDefect]:
+    """Leave out the changes that another defect describes, and those that are suspected only for want of a defect."""
+    specific = [defect for defect in defects if not _is_mere_change(defect)]
+    described = {each.change.reference for each in specific if each.change and not (each.rollout and each.is_symptom)}
+    near_alerts = [defect for defect in specific if defect.service in account.near and defect.certainty >= CERTAIN]
+    return [defect for defect in defects if not _is_mere_change(defect) or _is_needed(defect, described, near_alerts)]
+
+
+def _is_needed(mere_change: DetectedDefect, described: set[str], near_alerts: list[DetectedDefect]) -> bool:
+    """Return whether a change is still worth suspecting.
+
+    Args:
+        described: The references of the changes that more specific defects describe.
+        near_alerts: The certain, specific defects of the alerting services and their dependencies.
+    """
+    if mere_change.change and mere_change.change.reference in described:
+        return False
+    if mere_change.certainty < PROBABLE:
+        return not near_alerts
+    if all(defect.is_symptom for defect in near_alerts):
+        return True
+    return mere_change.certainty >= CERTAIN and not described
+
+
+def _without_effects(defects: list[DetectedDefect], account: Account) -> list[DetectedDefect]:
+    """Merge each defect into the best one that explains it, starting with the weakest."""
+    ranked = sorted(defects, key=lambda defect: (defect.is_symptom, -defect.certainty, defect.change is None))
+    by_rank = dict(enumerate(ranked))
+    for effect_rank in reversed(range(len(ranked))):
+        effect = by_rank[effect_rank]
+        for rank, cause in by_rank.items():
+            if rank != effect_rank and _explains(cause, effect, account, ranks_higher=rank < effect_rank):
+                by_rank[rank] = _merged(cause, effect)
+                del by_rank[effect_rank]
+                break
+    return list(by_rank.values())
+
+
+def _explains(cause: DetectedDefect, effect: DetectedDefect, account: Account, *, ranks_higher: bool) -> bool:
+    if _have_same_origin(cause, effect):
+        return ranks_higher
+    if cause.service == effect.service:
+        are_rival_changes = _is_mere_change(cause) and effect.change is not None and not effect.is_symptom
+        return ranks_higher and not are_rival_changes
+    if not effect.is_symptom or cause.certainty < _min_certainty_to_explain(cause, effect):
+        return False
+    return not account.needs(effect.service).isdisjoint((cause.service, *cause.victims))
+
+
+def _have_same_origin(one: DetectedDefect, other: DetectedDefect) -> bool:
+    if one.shared and one.shared == other.shared:
+        return True
+    return one.change is not None and other.change is not None and one.change.reference == other.change.reference
+
+
+def _min_certainty_to_explain(cause: DetectedDefect, effect: DetectedDefect) -> float:
+    """Return how certain a dependency's defect must be to explain a symptom. A change is a rival explanation."""
+    if cause.is_symptom:
+        return effect.certainty
+    return CERTAIN if effect.change else PROBABLE
+
+
+def _merged(cause: DetectedDefect, effect: DetectedDefect) -> DetectedDefect:
+    """Return a defect with one that it explains. It takes over a release that it did not know about."""
     sign = Clue("account", effect.what, DETAIL, effect.since.timestamp())
     merged = replace(cause, victims=(*cause.victims, effect.service, *effect.victims), signs=(*cause.signs, sign))
     if cause.service != effect.service:
         return merged
     if cause.change is None and effect.rollout:
-        fix = f"{effect.fix.partition(' Alternatively,')[0]} Alternatively, {cause.fix[0].lower()}{cause.fix[1:]}"
+        rollback = effect.fix.partition(" Alternatively,")[0]
+        fix = f"{rollback} Alternatively, {cause.fix[0].lower()}{cause.fix[1:]}"
         return replace(
             merged,
             change=effect.change,
@@ -100,23 +136,30 @@ def _merged(cause: Finding, effect: Finding) -> Finding:
     return replace(merged, certainty=max(cause.certainty, PROBABLE)) if cause.change else merged
 
 
-def _cause(check: str, finding: Finding, account: Account) -> Cause:
-    service = finding.service
-    below = (account.needs(service) & account.abnormal) - account.queues - {service}
-    if finding.is_symptom and finding.change is None and below and service not in account.queues:
-        finding = replace(finding, certainty=min(finding.certainty, _BESIDE_DEPENDENCY))
-    if finding.certainty <= LATENT and finding.change is None:  # nothing says when it began
-        finding = replace(finding, since=account.state.at, is_dated=False)
-    direct = frozenset((service, *finding.victims))
-    affected: frozenset[ServiceName] = direct
-    if finding.certainty >= PROBABLE:
+def _discounted(defect: DetectedDefect, account: Account) -> DetectedDefect:
+    """Return a defect that claims no more about its certainty and its start than is known without a change."""
+    if defect.change is not None:
+        return defect
+    if defect.is_symptom and _has_abnormal_dependency(defect.service, account):
+        defect = replace(defect, certainty=min(defect.certainty, _MAX_CERTAINTY_BESIDE_DEPENDENCY))
+    if defect.is_latent:  # nothing says when it began
+        defect = replace(defect, since=account.state.at, is_dated=False)
+    return defect
+
+
+def _has_abnormal_dependency(service: ServiceName, account: Account) -> bool:
+    if service in account.queues:
+        return False
+    return bool((account.needs(service) & account.abnormal) - account.queues - {service})
+
+
+def _linked_to_alerts(defect: DetectedDefect, account: Account) -> DetectedDefect:
+    """Record which services a defect affects, and whether it explains the alerts."""
+    direct = frozenset((defect.service, *defect.victims))
+    affected = direct
+    if defect.certainty >= PROBABLE:
         affected |= {name for name in account.abnormal if not direct.isdisjoint(account.needs(name))}
-    defect = Defect(
-        service=service, fault=finding.fault, check=check, account=account.state.name,
-        object=finding.resource.label if finding.resource else service, what=finding.what, fix=finding.fix,
-        command=finding.command, since=finding.since, affected=tuple(sorted(affected)[:MOST_AFFECTED]),
-        rollout=finding.rollout, change=finding.change.reference if finding.change else "",
-        cures=finding.cures,
-    )  # fmt: skip
-    is_near = not account.near.isdisjoint(direct)
-    return Cause(defect, finding, affected, is_near or (None if account.near == account.alerting else False))
+    is_near_alerts = not account.near.isdisjoint(direct)
+    are_dependencies_known = account.near != account.alerting
+    explains_alert = is_near_alerts if is_near_alerts or are_dependencies_known else None
+    return replace(defect, account=account.state.name, affected=affected, explains_alert=explains_alert)

@@ -9,7 +9,7 @@ from ...domain.findings import Cure
 from ...domain.telemetry import from_epoch
 from ...domain.texts.wording import full_stop
 from ..clues import Clue
-from ..defects.finding import CERTAIN, POSSIBLE, PROBABLE, PROVEN, Finding, side_note_on_response
+from ..defects.detected import CERTAIN, POSSIBLE, PROBABLE, PROVEN, DetectedDefect, side_note_on_response
 from .blame import Blamed
 from .logged_errors import DETAIL
 from .placeholders import Placeholders
@@ -18,7 +18,7 @@ from .undoing import Undoing, restoring, undoing
 from .view import Account
 
 
-def finding_of(
+def defect_of(
     signature: Signature,
     resource: Resource,
     service: ServiceName,
@@ -30,8 +30,8 @@ def finding_of(
     certainty: float = PROVEN,
     values: Mapping[str, str] | None = None,
     reason: str = "",
-) -> Finding:
-    """Return the finding for a defect of a resource.
+) -> DetectedDefect:
+    """Return the defect of a resource.
 
     Args:
         signs: The observations that show its impact.
@@ -41,7 +41,7 @@ def finding_of(
     values = {"service": service, **(values or {})}
     placeholders = Placeholders(resource, account, values)
     reason = reason or _default_reason(blamed, signs)
-    finding = Finding(
+    defect = DetectedDefect(
         app=None,
         name=service,
         resource=resource,
@@ -58,18 +58,18 @@ def finding_of(
     )
     undo = None
     if blamed:
-        finding = _with_change(finding, blamed, reason)
+        defect = _with_change(defect, blamed, reason)
         if account.is_response(blamed.change, blamed.resource):
-            return as_response(finding, account)
+            return as_response(defect, account)
         undo = undoing(blamed, since, account)
-    undo = undo or _switching_on(signature, resource, finding, account)
-    return _with_undoing(finding, undo, signature) if undo else finding
+    undo = undo or _switching_on(signature, resource, defect, account)
+    return _with_undoing(defect, undo, signature) if undo else defect
 
 
-def as_response(finding: Finding, account: Account) -> Finding:
-    """Return a finding about a response to the incident as a side note."""
-    inspection = Placeholders(finding.resource, account, {}).inspection() if finding.resource else ""
-    return side_note_on_response(finding, inspection)
+def as_response(defect: DetectedDefect, account: Account) -> DetectedDefect:
+    """Return a defect about a response to the incident as a side note."""
+    inspection = Placeholders(defect.resource, account, {}).inspection() if defect.resource else ""
+    return side_note_on_response(defect, inspection)
 
 
 def _default_reason(blamed: Blamed | None, signs: Sequence[Clue]) -> str:
@@ -96,7 +96,7 @@ def _max_certainty(signature: Signature, blamed: Blamed | None) -> float:
 
 
 def _is_symptom(signature: Signature, blamed: Blamed | None) -> bool:
-    """Return whether another defect may explain a finding. Only a specific setting or call rules that out."""
+    """Return whether another defect may explain this one. Only a specific setting or call rules that out."""
     if signature.needs == "change":
         return True
     if not signature.is_symptom:
@@ -118,31 +118,31 @@ def _other_cures(
     return tuple(Cure(action=action, resource=owner.id, setting=setting) for action in actions)
 
 
-def _with_change(finding: Finding, blamed: Blamed, reason: str) -> Finding:
+def _with_change(defect: DetectedDefect, blamed: Blamed, reason: str) -> DetectedDefect:
     change_clue = Clue("changes", full_stop(blamed.clause), DETAIL, blamed.change.at.timestamp())
-    signs = finding.signs if blamed.clause == reason else (*finding.signs, change_clue)
-    return replace(finding, resource=blamed.resource, change=blamed.change, signs=signs)
+    signs = defect.signs if blamed.clause == reason else (*defect.signs, change_clue)
+    return replace(defect, resource=blamed.resource, change=blamed.change, signs=signs)
 
 
-def _switching_on(signature: Signature, resource: Resource, finding: Finding, account: Account) -> Undoing | None:
-    if not signature.switch or finding.certainty < PROBABLE:
+def _switching_on(signature: Signature, resource: Resource, defect: DetectedDefect, account: Account) -> Undoing | None:
+    if not signature.switch or defect.certainty < PROBABLE:
         return None
     undo = restoring(resource, *signature.switch, account)
-    return replace(undo, instruction=finding.fix) if undo else None
+    return replace(undo, instruction=defect.fix) if undo else None
 
 
-def _with_undoing(finding: Finding, undo: Undoing, signature: Signature) -> Finding:
+def _with_undoing(defect: DetectedDefect, undo: Undoing, signature: Signature) -> DetectedDefect:
     fix = undo.instruction
-    if finding.fix and not signature.switch:
-        fix += f" Alternatively, {finding.fix[0].lower()}{finding.fix[1:]}"
+    if defect.fix and not signature.switch:
+        fix += f" Alternatively, {defect.fix[0].lower()}{defect.fix[1:]}"
     undo_cures = (undo.cure,) if undo.cure else ()
     is_last_resort = "restore_setting" in signature.cures and not undo.release
     is_release = bool(undo.release) or undo.cure is None
     return replace(
-        finding,
-        fault="bad_deploy" if is_release and finding.fault == "service_down" else finding.fault,
+        defect,
+        fault="bad_deploy" if is_release and defect.fault == "service_down" else defect.fault,
         fix=fix,
-        command=undo.command or finding.command,
+        command=undo.command or defect.command,
         rollout=undo.release,
-        cures=(*finding.cures, *undo_cures) if is_last_resort else (*undo_cures, *finding.cures),
+        cures=(*defect.cures, *undo_cures) if is_last_resort else (*undo_cures, *defect.cures),
     )

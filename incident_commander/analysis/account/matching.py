@@ -7,11 +7,11 @@ from ...domain.account import Resource
 from ...domain.base import ServiceName
 from ...domain.findings import Cure
 from ..clues import Clue
-from ..defects.finding import LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
+from ..defects.detected import LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
 from ..words import amount
 from .blame import Blamed, blamed_for_state
 from .evidence import Evidence, evidence_for
-from .explaining import as_response, finding_of
+from .explaining import as_response, defect_of
 from .logged_errors import ANY_ERROR, LoggedError
 from .signatures import Signature
 from .timing import LAG_SECONDS, LEAD_SECONDS, RECENT_SECONDS
@@ -36,17 +36,17 @@ class _ScaleOut:
     clause: str
 
 
-def matches(signatures: Iterable[Signature], account: Account) -> Iterator[Finding]:
-    """Yield the findings for some signatures. For each kind of fault, a resource matches only the first signature."""
+def matches(signatures: Iterable[Signature], account: Account) -> Iterator[DetectedDefect]:
+    """Yield the defects for some signatures. For each kind of fault, a resource matches only the first signature."""
     explained: set[tuple[str, str]] = set()
     for signature in signatures:
         for resource in account.current(*signature.kinds):
             if (resource.id, signature.fault) in explained:
                 continue
-            findings = list(_matches_in_resource(signature, resource, account))
-            if any(finding.certainty > LATENT for finding in findings):
+            defects = list(_matches_in_resource(signature, resource, account))
+            if any(defect.certainty > LATENT for defect in defects):
                 explained.add((resource.id, signature.fault))
-            yield from findings
+            yield from defects
 
 
 def blamed_service(resource: Resource, error: LoggedError | None, account: Account) -> ServiceName | None:
@@ -60,11 +60,11 @@ def blamed_service(resource: Resource, error: LoggedError | None, account: Accou
     return max(account.state.users(resource), key=affectedness, default=None)
 
 
-def _matches_in_resource(signature: Signature, resource: Resource, account: Account) -> Iterator[Finding]:
+def _matches_in_resource(signature: Signature, resource: Resource, account: Account) -> Iterator[DetectedDefect]:
     parts = _part_names(resource) if signature.parts else [""]
     for part in parts:
-        if finding := _match(signature, resource, part, account):
-            yield finding
+        if defect := _match(signature, resource, part, account):
+            yield defect
 
 
 def _part_names(resource: Resource) -> list[str]:
@@ -73,7 +73,7 @@ def _part_names(resource: Resource) -> list[str]:
     return list(dict.fromkeys(name.rpartition(".")[0] for name in names if "." in name))
 
 
-def _match(signature: Signature, resource: Resource, part: str, account: Account) -> Finding | None:
+def _match(signature: Signature, resource: Resource, part: str, account: Account) -> DetectedDefect | None:
     evidence = evidence_for(signature, resource, part, account)
     if evidence is None:
         return None
@@ -88,7 +88,7 @@ def _match(signature: Signature, resource: Resource, part: str, account: Account
 
     certainty, since = _certainty_and_start(signature, service, evidence, blamed, account)
     scale_out = _scale_out_of_caller(signature, resource, account)
-    finding = finding_of(
+    defect = defect_of(
         signature,
         resource,
         service,
@@ -100,8 +100,8 @@ def _match(signature: Signature, resource: Resource, part: str, account: Account
         values=_placeholders(evidence, part),
         reason=scale_out.clause if scale_out and not blamed else "",
     )
-    cures = (*finding.cures, *_cures_in_callers(signature, evidence.error, scale_out, account))
-    return _unless_response(replace(finding, cures=cures), signature, resource, account)
+    cures = (*defect.cures, *_cures_in_callers(signature, evidence.error, scale_out, account))
+    return _unless_response(replace(defect, cures=cures), signature, resource, account)
 
 
 def _with_callers(signature: Signature, resource: Resource, account: Account) -> list[Resource]:
@@ -203,15 +203,17 @@ def _cures_in_callers(
                 yield Cure(action="restart", resource=caller.id)
 
 
-def _unless_response(finding: Finding, signature: Signature, resource: Resource, account: Account) -> Finding:
-    """Return a finding as a side note if its resource was switched off clearly after the first symptoms."""
-    change = finding.change
-    if change and finding.resource and account.is_response(change, finding.resource):
-        return replace(finding, cures=())
+def _unless_response(
+    defect: DetectedDefect, signature: Signature, resource: Resource, account: Account
+) -> DetectedDefect:
+    """Return a defect as a side note if its resource was switched off clearly after the first symptoms."""
+    change = defect.change
+    if change and defect.resource and account.is_response(change, defect.resource):
+        return replace(defect, cures=())
     is_in_cloudtrail = bool(change and change.call and change.call.name)
     if signature.is_state and not is_in_cloudtrail and _worked_during_first_symptoms(signature, resource, account):
-        return as_response(finding, account)
-    return finding
+        return as_response(defect, account)
+    return defect
 
 
 def _worked_during_first_symptoms(signature: Signature, resource: Resource, account: Account) -> bool:

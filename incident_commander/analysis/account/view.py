@@ -17,8 +17,6 @@ from ..words import amount
 from .logged_errors import DETAIL, MIN_RISE_FACTOR, FrequentError, LoggedError, frequent_errors
 from .timing import BASELINE_SECONDS, CURRENT_SECONDS, LAG_SECONDS, LEAD_SECONDS
 
-__all__ = ["DETAIL", "Account", "Points"]
-
 Points = Sequence[tuple[float, float]]
 """The values of a metric, each with its time in seconds since the epoch."""
 

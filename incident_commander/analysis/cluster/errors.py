@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from ...domain.cluster import Container, Service, ServiceAccount
 from ...domain.findings import FaultKind
-from ..defects.finding import Finding
+from ..defects.detected import DetectedDefect
 from ..meaning.errors import fault_in, parse_error
 from ..meaning.observation_kinds import CONNECTING, OF_CLOUD_ROLE
 from .addresses import Address, addresses_in
@@ -30,8 +30,14 @@ def fault_of(text: str) -> FaultKind | None:
 
 
 def with_cause(
-    defect: Finding, failing: FailingPods, container: Container, line: str, cluster: Cluster, *, earlier: str = ""
-) -> Finding:
+    defect: DetectedDefect,
+    failing: FailingPods,
+    container: Container,
+    line: str,
+    cluster: Cluster,
+    *,
+    earlier: str = "",
+) -> DetectedDefect:
     """Add what the objects show about a container's error: the address that it calls, or the role that is denied.
 
     Args:
@@ -64,8 +70,8 @@ def _addresses_of(container: Container, failing: FailingPods) -> list[Address]:
 
 
 def _of_control_plane(
-    defect: Finding, failing: FailingPods, container: Container, line: str, cluster: Cluster
-) -> Finding:
+    defect: DetectedDefect, failing: FailingPods, container: Container, line: str, cluster: Cluster
+) -> DetectedDefect:
     """Attribute a sidecar's error to a service that the sidecar calls, if that service logs the same kind of fault."""
     fault = fault_of(line)
     if not fault:
@@ -99,7 +105,9 @@ def _recent_error(app: App, fault: FaultKind, cluster: Cluster) -> str:
     return ""
 
 
-def _with_identity(defect: Finding, failing: FailingPods, container: Container, line: str, cluster: Cluster) -> Finding:
+def _with_identity(
+    defect: DetectedDefect, failing: FailingPods, container: Container, line: str, cluster: Cluster
+) -> DetectedDefect:
     """Add the service account and the IAM role whose request was denied."""
     namespace = failing.app.namespace
     name = failing.pod.spec.service_account_name or "default"
@@ -144,7 +152,9 @@ def _denied_action(line: str) -> str:
     return (match[1] or match[2]) if match else "the request"
 
 
-def _with_target(defect: Finding, addresses: list[Address], namespace: str, line: str, cluster: Cluster) -> Finding:
+def _with_target(
+    defect: DetectedDefect, addresses: list[Address], namespace: str, line: str, cluster: Cluster
+) -> DetectedDefect:
     """Add the configured address or the Service that a connection error is about, if it can be identified."""
     hosts = {host for host, _ in _ENDPOINT.findall(line)}
     service = next((each for each in cluster.state.of(Service) if each.spec.cluster_ip in hosts), None)

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from ...domain.cluster import Container, Custom, DaemonSet, LimitRange, Object, Pod, PodSpec, Template, quantity
 from ...domain.cluster.revisions import history
 from ...domain.cluster.workloads import Workload
-from ..defects.finding import Finding
+from ..defects.detected import DetectedDefect
 from .apps import App
 from .failing_pods import FailingPods
 from .view import Cluster
@@ -20,10 +20,10 @@ _VPA_UPDATE = re.compile(r"Pod resources updated by ([a-z0-9.-]+):")
 
 @dataclass(frozen=True, slots=True)
 class _Trait:
-    """A value of a pod that findings depend on.
+    """A value of a pod that defects depend on.
 
     Attributes:
-        mentioned: Matches the descriptions of those findings.
+        mentioned: Matches the descriptions of those defects.
         read: Returns the value in a pod's spec and one of its containers.
         autoscaler_advice: For a resource, the advice on the VerticalPodAutoscaler that sets it.
     """
@@ -82,7 +82,7 @@ class Mutation:
     source: Object
 
 
-def mutation_behind(defect: Finding, cluster: Cluster) -> Mutation | None:
+def mutation_behind(defect: DetectedDefect, cluster: Cluster) -> Mutation | None:
     """Return how a defect's pod differs from its template in a value that the defect depends on, or None."""
     if not defect.explains:
         return None

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from ...domain.cluster import Container, Pod, Template, Workload, quantity
 from ...domain.cluster.revisions import Revision, history, same_release
 from ...domain.texts.wording import listed
-from ..defects.finding import Aspect, Finding, anything
+from ..defects.detected import Aspect, DetectedDefect, anything
 from ..first_symptoms import is_clearly_after
 from .apps import App
 from .kubectl import on
@@ -38,7 +38,7 @@ class BadRollout:
     later: tuple[Revision, ...]
 
 
-def introduced_by(defect: Finding, cluster: Cluster) -> BadRollout | None:
+def introduced_by(defect: DetectedDefect, cluster: Cluster) -> BadRollout | None:
     """Return the rollout that introduced a defect, or None if a rollback would not help."""
     app = defect.app
     if app is None or defect.aspect is None or not isinstance(app.owner, Workload):
@@ -58,7 +58,7 @@ def introduced_by(defect: Finding, cluster: Cluster) -> BadRollout | None:
     return None
 
 
-def with_rollback(defect: Finding, app: App, rollout: BadRollout) -> Finding:
+def with_rollback(defect: DetectedDefect, app: App, rollout: BadRollout) -> DetectedDefect:
     """Return a defect whose fix is to undo the rollout that introduced it."""
     advice = _rollback_advice(app, rollout)
     if source := source_of(app.owner):
@@ -136,7 +136,7 @@ def _began(revision: Revision, preceding: Revision) -> datetime:
     return stored.created if stored.created >= preceding.stored.created else stored.written
 
 
-def _target(defect: Finding, app: App, *, earlier: list[Revision], suspects: list[Revision]) -> Revision | None:
+def _target(defect: DetectedDefect, app: App, *, earlier: list[Revision], suspects: list[Revision]) -> Revision | None:
     """Return the revision to roll back to, or None if the pods of earlier revisions fail too."""
     if not all(_is_made_by(failing.pod, suspects) for failing in defect.explains):
         return None
@@ -155,7 +155,7 @@ def _is_serving(revision: Revision, app: App) -> bool:
     return any(pod.ready and pod.is_active and revision.made(pod) for pod in app.pods)
 
 
-def _is_timely(began: datetime, defect: Finding, symptom: float | None, cluster: Cluster) -> bool:
+def _is_timely(began: datetime, defect: DetectedDefect, symptom: float | None, cluster: Cluster) -> bool:
     """Return whether the problem began soon after a rollout. A later rollout resets the times in the pods' status."""
     if symptom is not None:
         return symptom - began.timestamp() < _MAX_DELAY_AFTER_ROLLOUT.total_seconds()

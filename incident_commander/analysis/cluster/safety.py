@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from ...domain.cluster import KINDS, Container, Object, Pod, Reference, Service
 from ...domain.cluster.workloads import Managed
-from ..defects.finding import Finding, side_note_on_response
+from ..defects.detected import DetectedDefect, side_note_on_response
 from .failing_pods import FailingPods
 from .kubectl import kubectl, on
 from .mutations import mutation_behind
@@ -15,14 +15,14 @@ from .view import Cluster
 _READ_ONLY_COMMAND = re.compile(r"kubectl (-n \S+ )?(get|describe|logs) ")
 
 
-def made_safe(defect: Finding, cluster: Cluster) -> Finding:
+def made_safe(defect: DetectedDefect, cluster: Cluster) -> DetectedDefect:
     """Return a defect whose fix names the source of a setting if changing the setting itself would not last."""
     if response := _of_response(defect, cluster):
         return response
     return _of_injected_container(defect) or _of_mutated_pod(defect, cluster) or _of_controlled_object(defect) or defect
 
 
-def _of_response(defect: Finding, cluster: Cluster) -> Finding | None:
+def _of_response(defect: DetectedDefect, cluster: Cluster) -> DetectedDefect | None:
     """Return a side note if someone stopped or isolated something clearly after the first symptoms."""
     if defect.app is None or defect.made_at is None:
         return None
@@ -31,7 +31,7 @@ def _of_response(defect: Finding, cluster: Cluster) -> Finding | None:
     return side_note_on_response(defect, on(defect.about or defect.app.owner, "describe"))
 
 
-def _of_injected_container(defect: Finding) -> Finding | None:
+def _of_injected_container(defect: DetectedDefect) -> DetectedDefect | None:
     """Direct the fix to the injector if the defect is in a container that an admission webhook adds."""
     if not defect.app or not defect.explains:
         return None
@@ -58,7 +58,7 @@ def _injected_container_in(description: str, failing: FailingPods) -> Container 
     return None
 
 
-def _of_mutated_pod(defect: Finding, cluster: Cluster) -> Finding | None:
+def _of_mutated_pod(defect: DetectedDefect, cluster: Cluster) -> DetectedDefect | None:
     """Replace a command that would change the template on the basis of a value that only the pod has."""
     mutation = mutation_behind(defect, cluster) if defect.app else None
     if mutation is None or (isinstance(mutation.source, Pod) and _READ_ONLY_COMMAND.match(defect.command)):
@@ -69,7 +69,7 @@ def _of_mutated_pod(defect: Finding, cluster: Cluster) -> Finding | None:
     )
 
 
-def _of_controlled_object(defect: Finding) -> Finding | None:
+def _of_controlled_object(defect: DetectedDefect) -> DetectedDefect | None:
     """Direct the fix to a custom resource if its controller would undo the command."""
     if _READ_ONLY_COMMAND.match(defect.command):
         return None

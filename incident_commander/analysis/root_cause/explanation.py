@@ -79,4 +79,4 @@ def _unsuspected_defects(reading: IncidentReading, ranking: Ranking) -> tuple[De
     suspected = [
         each.defect for each in ranking.hypotheses if each.rank == 1 or each.probability >= _MIN_MENTIONED_PROBABILITY
     ]
-    return tuple(each.defect for each in reading.defects if each.defect not in suspected)[:_MAX_SIDE_NOTES]
+    return tuple(each.stored for each in reading.defects if each.stored not in suspected)[:_MAX_SIDE_NOTES]

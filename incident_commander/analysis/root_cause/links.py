@@ -24,7 +24,7 @@ def link_of(candidate: Candidate, context: CauseContext) -> Link:
     if candidate.service in machines:
         return "known"
     if lead := context.defect_lead(candidate):
-        explains_alert = any(each.defect is lead.defect and each.explains_alert for each in reading.defects)
+        explains_alert = any(each.stored is lead.defect and each.explains_alert for each in reading.defects)
         return "known" if explains_alert else "weak"
     if not affected_by(candidate, context).isdisjoint(reading.alerted):
         return "known"

@@ -20,9 +20,10 @@ from ..anomalies.shifts import Shift, is_background, shifts_at
 from ..call_graph import CallGraph, call_graph
 from ..changes.releases.judging import JudgedRelease, judge_releases
 from ..clues import STRONG
-from ..cluster.defects import Cause, causes_in
+from ..cluster.defects import causes_in
 from ..cluster.events import without_events
 from ..cluster.view import Cluster
+from ..defects.detected import DetectedDefect
 from ..first_symptoms import FirstSymptoms, alert_spans, error_spans
 from ..logs.patterns import Pattern, rising_patterns
 from ..meaning.metric_kinds import NO_TROUBLE, meaning_of
@@ -319,9 +320,9 @@ class IncidentReading:
         return judge_releases(self.telemetry, self.graph, self.first_alerted)
 
     @cached_property
-    def defects(self) -> tuple[Cause, ...]:
+    def defects(self) -> tuple[DetectedDefect, ...]:
         """The current defects in all clusters and AWS accounts, whether or not they explain the alerts."""
-        defects: list[Cause] = []
+        defects: list[DetectedDefect] = []
         for state in self.telemetry.clusters:
             cluster = Cluster(state, self.telemetry.logs, self.graph.callees, self.alerted, self.first_symptoms)
             defects += causes_in(cluster)

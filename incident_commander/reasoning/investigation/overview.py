@@ -71,7 +71,7 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
     stopped = [each for each in ended if each.lines[-1].at - each.lines[0].at > onset - each.lines[-1].at]
     routine = [(each.lines[0].service, str(each)) for each in (*risen, *stopped) if not each.is_bad]
     metrics, traces = [*_metrics(reading, onset.timestamp())], [*_traces(reading, onset)]
-    defects = [(each.defect.service, _defect(each.defect)) for each in reading.defects]
+    defects = [(each.service, _defect(each.stored)) for each in reading.defects]
     names = {*reading.names, *reading.components.machines, *(name for name, _ in (*metrics, *traces, *defects))}
     counts = {
         "alerting": Counter(reading.alerted),
@@ -79,7 +79,7 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
         "rising errors": Counter(each.lines[0].service for each in risen if each.is_bad),
         "log lines stopped": Counter(each.lines[0].service for each in stopped),
         "worse traces": Counter(name for name, _ in traces),
-        "defects": Counter(name for cause in reading.defects for name in (cause.defect.service, *cause.affected)),
+        "defects": Counter(name for cause in reading.defects for name in (cause.service, *cause.affected)),
     }
     times = (
         f"The data runs from {seen.window.start:%Y-%m-%d %H:%M:%S} to {seen.window.end:%H:%M:%S} UTC. "

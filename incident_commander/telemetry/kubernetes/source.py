@@ -6,8 +6,9 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from decimal import Decimal
 
-from ...analysis.cluster.defects import causes_in, lasting
+from ...analysis.cluster.defects import causes_in
 from ...analysis.cluster.view import Cluster
+from ...analysis.defects.lasting import lasting
 from ...domain.cluster import KINDS, ClusterState, Object
 from ...domain.ports import SourceUnavailable
 from ...domain.risk import Capacities, Capacity

@@ -5,8 +5,9 @@ from datetime import timedelta
 
 import pytest
 
-from incident_commander.analysis.cluster.defects import causes_in, lasting
+from incident_commander.analysis.cluster.defects import causes_in
 from incident_commander.analysis.cluster.view import Cluster
+from incident_commander.analysis.defects.lasting import lasting
 from incident_commander.telemetry.case_folder.cluster import read_clusters
 from tests.lab.eks import CASES
 
@@ -32,9 +33,9 @@ def test_a_failure_is_a_risk_after_ten_minutes(minutes, expected):
 def test_a_state_that_may_be_intended_is_a_risk_after_half_an_hour(tmp_path):
     state = state_of(next(each for each in CASES if each.name == "certificate-renewal-denied"), tmp_path)
     (cause,) = causes_in(Cluster(state, ()))
-    found = [lasting([cause], cause.defect.since + timedelta(minutes=minutes)) for minutes in (29, 30)]
-    assert found == [(), (cause.defect,)]
-    undated = replace(cause, finding=replace(cause.finding, is_dated=False))
+    found = [lasting([cause], cause.stored.since + timedelta(minutes=minutes)) for minutes in (29, 30)]
+    assert found == [(), (cause.stored,)]
+    undated = replace(cause, is_dated=False)
     assert lasting([undated], state.at + timedelta(days=1)) == ()
 
 

@@ -1,18 +1,18 @@
-"""Lists the checks of an AWS account. Of two equally certain findings in a service, that of the earlier check is used.
+"""Lists the checks of an AWS account. Of two equally certain defects in a service, that of the earlier check is used.
 
 Each check is also an evidence rule with the same name.
 """
 
 from collections.abc import Callable, Iterable
 
-from ...defects.finding import Finding
+from ...defects.detected import DetectedDefect
 from ..view import Account
 from .changes import changed_setting
 from .network import blocked_path
 from .permissions import denied_permission
 from .states import bad_state, reached_limit, stated_failure
 
-CHECKS: tuple[Callable[[Account], Iterable[Finding]], ...] = (
+CHECKS: tuple[Callable[[Account], Iterable[DetectedDefect]], ...] = (
     bad_state,
     blocked_path,
     denied_permission,

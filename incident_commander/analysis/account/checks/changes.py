@@ -9,9 +9,9 @@ from ....domain.api_calls import REMOVING, edits_text
 from ....domain.base import ServiceName
 from ....domain.telemetry import Change
 from ....domain.texts.secret_patterns import HIDDEN
-from ...defects.finding import CERTAIN, POSSIBLE, PROBABLE, Finding
+from ...defects.detected import CERTAIN, POSSIBLE, PROBABLE, DetectedDefect
 from ..blame import Blamed, edits_of, first_similar_edit, growth_of, release_of
-from ..explaining import finding_of
+from ..explaining import defect_of
 from ..logged_errors import ANY_ERROR, LoggedError
 from ..matching import blamed_service
 from ..signatures import Signature
@@ -97,13 +97,13 @@ class _Mention:
     edit: Edit | None = None
 
 
-def changed_setting(account: Account) -> Iterator[Finding]:
+def changed_setting(account: Account) -> Iterator[DetectedDefect]:
     """Report the recent changes that can explain the problem. A release counts only if it changed a setting."""
     latest = account.now if account.began is None else account.onset
     for change, resource in account.changes_to(account.state.resources, latest):
         suspect = _suspect(change, resource, account)
-        if suspect and (finding := _finding(suspect, account)):
-            yield finding
+        if suspect and (defect := _defect(suspect, account)):
+            yield defect
 
 
 def _suspect(change: Change, resource: Resource, account: Account) -> _Suspect | None:
@@ -140,7 +140,7 @@ def _is_risky(edit: Edit) -> bool:
     return (growth_of(edit) or 0) <= 0
 
 
-def _finding(suspect: _Suspect, account: Account) -> Finding | None:
+def _defect(suspect: _Suspect, account: Account) -> DetectedDefect | None:
     mention = _mention_in_logs(suspect, account)
     since = mention.error.since if mention else _start_of_problem(suspect.services, account)
     delay_seconds = since - suspect.change.at.timestamp()
@@ -153,7 +153,7 @@ def _finding(suspect: _Suspect, account: Account) -> Finding | None:
         return None
 
     blamed = Blamed(suspect.change, suspect.resource, _blamed_edit(suspect, mention))
-    finding = finding_of(
+    defect = defect_of(
         _CHANGED.updated({"fault": "network_fault"}) if suspect.resource.kind in _NETWORK_KINDS else _CHANGED,
         suspect.resource,
         service,
@@ -165,7 +165,7 @@ def _finding(suspect: _Suspect, account: Account) -> Finding | None:
         values={"call": suspect.call_name},
         reason=_reason(suspect, blamed, error),
     )
-    return finding if certainty >= PROBABLE else replace(finding, cures=())
+    return defect if certainty >= PROBABLE else replace(defect, cures=())
 
 
 def _start_of_problem(services: Sequence[ServiceName], account: Account) -> float:

@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 
 from ....domain.account import ApiCall, Resource
 from ....domain.base import ServiceName
-from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROVEN, Finding
+from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROVEN, DetectedDefect
 from ..blame import Blamed, blamed_for
-from ..explaining import finding_of
+from ..explaining import defect_of
 from ..logged_errors import LoggedError
 from ..reachability import Block, block_between
 from ..signatures import Signature
@@ -61,24 +61,24 @@ class _Path:
         return self.service
 
 
-def blocked_path(account: Account) -> Iterator[Finding]:
+def blocked_path(account: Account) -> Iterator[DetectedDefect]:
     """Report each connection that the network's configuration does not allow, and the outside hosts that fail."""
     for path in _paths(account):
         block = block_between(path.caller, path.target, path.port, account.state)
-        if block and (finding := _finding(path, block, account)):
-            yield finding
+        if block and (defect := _defect(path, block, account)):
+            yield defect
     for host in account.state.of("host"):
         if _is_public_host(host):
             yield from _failing_host(host, account)
 
 
-def _failing_host(host: Resource, account: Account) -> Iterator[Finding]:
-    """Yield a finding if new errors name a host outside the account. Any defect on the way to it explains those."""
+def _failing_host(host: Resource, account: Account) -> Iterator[DetectedDefect]:
+    """Yield a defect if new errors name a host outside the account. Any defect on the way to it explains those."""
     pattern = re.compile(rf"(?s)^(?=.*(?:{_NO_ANSWER.pattern}|{_HOST_FAILS})).*?{re.escape(host.name)}", re.I)
     error = account.logged_error(account.state.users(host), pattern)
     if error and not _NOT_RESOLVED.search(error.text):
-        finding = finding_of(_FAILING_HOST, host, error.service, account, since=error.since, signs=[error.clue])
-        yield replace(finding, certainty=CERTAIN, shared=host.id)
+        defect = defect_of(_FAILING_HOST, host, error.service, account, since=error.since, signs=[error.clue])
+        yield replace(defect, certainty=CERTAIN, shared=host.id)
 
 
 def _paths(account: Account) -> Iterator[_Path]:
@@ -127,7 +127,7 @@ def _is_public_host(resource: Resource) -> bool:
     return resource.kind == "host" and not resource.name.endswith(private_domains)
 
 
-def _finding(path: _Path, block: Block, account: Account) -> Finding | None:
+def _defect(path: _Path, block: Block, account: Account) -> DetectedDefect | None:
     error, is_named = _timeouts(path, account)
     since = error.since if error else account.onset
     removal = _removal(path, block, since, account)
@@ -141,7 +141,7 @@ def _finding(path: _Path, block: Block, account: Account) -> Finding | None:
 
     has_impact = follows_change and not account.abnormal.isdisjoint((path.service, path.affected))
     values = {"port": str(path.port), "caller": path.service, "target": path.target.service or path.target.name}
-    finding = finding_of(
+    defect = defect_of(
         _BLOCKED.updated({"fix": block.fix, "command": block.command}),
         block.resources[0],
         path.affected,
@@ -153,8 +153,8 @@ def _finding(path: _Path, block: Block, account: Account) -> Finding | None:
         values=block.values | values,
         reason=_reason(block, removal, blamed),
     )
-    victims = path.services if finding.certainty > LATENT else ()
-    return replace(finding, victims=victims, shared=block.resources[0].id)
+    victims = path.services if defect.certainty > LATENT else ()
+    return replace(defect, victims=victims, shared=block.resources[0].id)
 
 
 def _certainty(error: LoggedError | None, blamed: Blamed | None, *, is_named: bool, has_impact: bool) -> float:

@@ -10,11 +10,11 @@ from ....domain.account import ApiCall, Grant, Resource
 from ....domain.account_fields import canonical
 from ....domain.base import ServiceName
 from ...clues import Clue
-from ...defects.finding import CERTAIN, PROVEN, Finding
+from ...defects.detected import CERTAIN, PROVEN, DetectedDefect
 from ...words import quoted
 from ..blame import Blamed, blamed_for
 from ..evidence import MAX_QUOTE_CHARACTERS
-from ..explaining import finding_of
+from ..explaining import defect_of
 from ..logged_errors import DETAIL
 from ..signatures import Signature
 from ..timing import MAX_REPORT_AGE_SECONDS, RECENT_SECONDS
@@ -80,7 +80,7 @@ class _Denial:
         return self.match["resource"] or ""
 
 
-def denied_permission(account: Account) -> Iterator[Finding]:
+def denied_permission(account: Account) -> Iterator[DetectedDefect]:
     """Report the actions that a service is no longer allowed to perform."""
     # A later denial of the same action replaces an earlier one, so the clearest sources come last.
     denials = (*_denials_in_cloudtrail(account), *_denials_in_reports(account), *_denials_in_logs(account))
@@ -89,8 +89,8 @@ def denied_permission(account: Account) -> Iterator[Finding]:
         yield _finding_for_role(denial, account)
     for invoker in account.current(*_INVOKERS):
         for target in account.state.linked(invoker, "lambda_function", "queue"):
-            if finding := _finding_for_resource_policy(invoker, target, account):
-                yield finding
+            if defect := _defect_for_resource_policy(invoker, target, account):
+                yield defect
 
 
 def _denials_in_cloudtrail(account: Account) -> Iterator[_Denial]:
@@ -126,7 +126,7 @@ def _denials_in_logs(account: Account) -> Iterator[_Denial]:
         yield _Denial(error.service, error.match, error.clue)
 
 
-def _finding_for_role(denial: _Denial, account: Account) -> Finding:
+def _finding_for_role(denial: _Denial, account: Account) -> DetectedDefect:
     service_resources = account.resources_of([denial.service])
     role = _denied_role(denial, service_resources, account)
     target = account.state.find(canonical(denial.arn))
@@ -144,7 +144,7 @@ def _finding_for_role(denial: _Denial, account: Account) -> Finding:
         {"fix": other_fix or _NOT_AUTHORIZED.fix, "command": values.pop("command", _SIMULATE)}
     )
     has_impact = blamed is not None or denial.service in account.abnormal or not account.alerting
-    return finding_of(
+    return defect_of(
         signature,
         role or service_resources[0],
         denial.service,
@@ -219,8 +219,8 @@ def _covers(grant: Grant, action: str, arn: str) -> bool:
     return is_action and (not arn or any(fnmatchcase(arn, each) for each in grant.resources))
 
 
-def _finding_for_resource_policy(invoker: Resource, target: Resource, account: Account) -> Finding | None:
-    """Return a finding if an AWS service fails to invoke a function or to send to a queue whose policy omits it."""
+def _defect_for_resource_policy(invoker: Resource, target: Resource, account: Account) -> DetectedDefect | None:
+    """Return a defect if an AWS service fails to invoke a function or to send to a queue whose policy omits it."""
     if not target.service or not _policy_omits(invoker, target):
         return None
     is_function = target.kind == "lambda_function"
@@ -236,7 +236,7 @@ def _finding_for_resource_policy(invoker: Resource, target: Resource, account: A
     metrics_suffice = failures and idleness and not account.rise(target, "Throttles")
     if not blamed and not metrics_suffice:
         return None
-    return finding_of(
+    return defect_of(
         signature,
         target,
         target.service,

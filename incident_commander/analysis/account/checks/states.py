@@ -10,12 +10,12 @@ from ....domain.api_calls import HEALTH
 from ....domain.base import ServiceName
 from ....domain.telemetry import Change
 from ...clues import Clue
-from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
+from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
 from ...meaning.errors import parse_error
 from ...meaning.observation_kinds import CONNECTING
 from ...words import quoted
 from ..blame import Blamed, blamed_for
-from ..explaining import finding_of
+from ..explaining import defect_of
 from ..logged_errors import ANY_ERROR, DETAIL, LoggedError
 from ..matching import blamed_service, matches
 from ..signatures import Signature, signatures
@@ -71,13 +71,13 @@ _POISON = Signature(
 )
 
 
-def stated_failure(account: Account) -> Iterator[Finding]:
+def stated_failure(account: Account) -> Iterator[DetectedDefect]:
     """Report the failures for which AWS gives a reason, including its own outages."""
     yield from _outages(account)
     yield from matches(signatures().stated_failure, account)
 
 
-def bad_state(account: Account) -> Iterator[Finding]:
+def bad_state(account: Account) -> Iterator[DetectedDefect]:
     """Report the resources that are disabled, missing or out of date, or that cannot work in their present state."""
     yield from matches(signatures().bad_state, account)
     for resource in account.state.resources:
@@ -88,14 +88,14 @@ def bad_state(account: Account) -> Iterator[Finding]:
         yield from _stale_secrets(secret, account)
 
 
-def reached_limit(account: Account) -> Iterator[Finding]:
+def reached_limit(account: Account) -> Iterator[DetectedDefect]:
     """Report the resources that have reached a limit, including the number of attempts for a message."""
     yield from matches(signatures().reached_limit, account)
     for queue in account.current("queue"):
         yield from _dead_letters(queue, account)
 
 
-def _outages(account: Account) -> Iterator[Finding]:
+def _outages(account: Account) -> Iterator[DetectedDefect]:
     """Yield the open AWS Health issues that concern a failing resource."""
     updates = sorted((change for change in account.changes if change.author == HEALTH), key=lambda change: change.at)
     latest_updates = {update.reference: update for update in updates}
@@ -110,7 +110,7 @@ def _is_open_issue(call: ApiCall, region: str) -> bool:
     return fields.get("category") == "issue" and fields.get("status") == "open" and is_in_region
 
 
-def _resources_in_outage(event: Change, call: ApiCall, account: Account) -> Iterator[Finding]:
+def _resources_in_outage(event: Change, call: ApiCall, account: Account) -> Iterator[DetectedDefect]:
     api = call.mentions[0]
     values = {
         "api": api,
@@ -124,7 +124,7 @@ def _resources_in_outage(event: Change, call: ApiCall, account: Account) -> Iter
         signs = _server_errors(resource, account)
         if not signs and resource.service not in account.abnormal:
             continue
-        finding = finding_of(
+        defect = defect_of(
             _OUTAGE,
             resource,
             resource.service,
@@ -134,7 +134,7 @@ def _resources_in_outage(event: Change, call: ApiCall, account: Account) -> Iter
             certainty=PROVEN if signs else POSSIBLE,
             values=values,
         )
-        yield replace(finding, shared=event.reference)
+        yield replace(defect, shared=event.reference)
 
 
 def _server_errors(resource: Resource, account: Account) -> list[Clue]:
@@ -147,17 +147,19 @@ def _server_errors(resource: Resource, account: Account) -> list[Clue]:
     return signs
 
 
-def _references_to_missing(resource: Resource, account: Account) -> Iterator[Finding]:
-    """Yield a finding for each resource that still refers to one that does not exist."""
+def _references_to_missing(resource: Resource, account: Account) -> Iterator[DetectedDefect]:
+    """Yield a defect for each resource that still refers to one that does not exist."""
     for user in account.state.referring(resource, "calls", "uses", "consumes", "dead_letters", "delivers"):
         if not user.is_current or user.is_missing:
             continue
         service = blamed_service(user, None, account)
-        if service and (finding := _broken_reference(user, resource, service, account)):
-            yield finding
+        if service and (defect := _broken_reference(user, resource, service, account)):
+            yield defect
 
 
-def _broken_reference(user: Resource, missing: Resource, service: ServiceName, account: Account) -> Finding | None:
+def _broken_reference(
+    user: Resource, missing: Resource, service: ServiceName, account: Account
+) -> DetectedDefect | None:
     setting = next(link.through for link in user.links if link.to == missing.id)
     error = account.logged_error([service], _NOT_FOUND)
     since = error.since if error else account.onset
@@ -167,7 +169,7 @@ def _broken_reference(user: Resource, missing: Resource, service: ServiceName, a
     certainty = _certainty_of_reference(error, blamed, since, is_reported=is_reported)
     if certainty <= LATENT and missing.kind == "table":
         return None  # the variable may hold the name of a table in an SQL database
-    finding = finding_of(
+    defect = defect_of(
         _MISSING,
         missing,
         service,
@@ -178,7 +180,7 @@ def _broken_reference(user: Resource, missing: Resource, service: ServiceName, a
         certainty=certainty,
         values={"through": f" in {setting}" if setting and setting != "source" else ""},
     )
-    return replace(finding, shared=missing.id)
+    return replace(defect, shared=missing.id)
 
 
 def _certainty_of_reference(
@@ -191,8 +193,8 @@ def _certainty_of_reference(
     return LATENT
 
 
-def _stale_secrets(secret: Resource, account: Account) -> Iterator[Finding]:
-    """Yield a finding for each service whose logins began to fail after a secret that it read at its start changed."""
+def _stale_secrets(secret: Resource, account: Account) -> Iterator[DetectedDefect]:
+    """Yield a defect for each service whose logins began to fail after a secret that it read at its start changed."""
     for user in account.state.using(secret):
         error = account.logged_error([user.service], _REFUSED_LOGIN) if user.service else None
         if error is None:
@@ -201,7 +203,7 @@ def _stale_secrets(secret: Resource, account: Account) -> Iterator[Finding]:
         changed_at = _last_change(secret, blamed)
         if changed_at is None or not _uses_old_value(user, changed_at, error):
             continue
-        yield finding_of(
+        yield defect_of(
             _STALE_IN_ECS if user.kind == "ecs_service" else _STALE_ELSEWHERE,
             secret,
             error.service,
@@ -241,8 +243,8 @@ def _placeholders_of_secret(secret: Resource, user: Resource, changed_at: dateti
     }
 
 
-def _dead_letters(queue: Resource, account: Account) -> Iterator[Finding]:
-    """Yield a finding if a dead-letter queue fills up while the consumer of its source repeats an error of its own."""
+def _dead_letters(queue: Resource, account: Account) -> Iterator[DetectedDefect]:
+    """Yield a defect if a dead-letter queue fills up while the consumer of its source repeats an error of its own."""
     sources = account.state.referring(queue, "dead_letters")
     depths = [value for _, value in account.points(queue, "ApproximateNumberOfMessagesVisible")]
     if not sources or not depths:
@@ -254,7 +256,7 @@ def _dead_letters(queue: Resource, account: Account) -> Iterator[Finding]:
     if error is None or _is_about_dependency(error):
         return
     depth = Clue("metrics", f"The dead-letter queue {queue.name} holds {depths[-1]:.0f} messages.", DETAIL)
-    yield finding_of(
+    yield defect_of(
         _POISON,
         queue,
         error.service,

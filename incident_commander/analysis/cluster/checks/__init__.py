@@ -3,7 +3,10 @@
 Each check is also an evidence rule with the same name.
 """
 
-from ...defects.finding import Check
+from collections.abc import Callable, Iterable
+
+from ...defects.detected import DetectedDefect
+from ..view import Cluster
 from .admission import refused_pods
 from .autoscalers import limited_autoscaler
 from .control_plane import stalled_control_plane
@@ -20,6 +23,8 @@ from .runtime import container_cannot_run
 from .scheduling import unschedulable_pods
 from .services import broken_service
 from .volumes import unusable_volume
+
+Check = Callable[[Cluster], Iterable[DetectedDefect]]
 
 CHECKS: tuple[Check, ...] = (
     failed_node,

@@ -22,7 +22,7 @@ from ....domain.cluster import (
     quantity_text,
 )
 from ....domain.findings import FaultKind
-from ...defects.finding import CERTAIN, POSSIBLE, PROVEN, Aspect, Finding, anything
+from ...defects.detected import CERTAIN, POSSIBLE, PROVEN, Aspect, DetectedDefect, anything
 from ..apps import App
 from ..kubectl import change, kubectl, on, patch
 from ..output import quote, quote_line
@@ -57,8 +57,8 @@ class _Refusal:
         command: str,
         aspect: Aspect | None,
         about: Object | None = None,
-    ) -> Finding:
-        return Finding(
+    ) -> DetectedDefect:
+        return DetectedDefect(
             app=self.app,
             fault=fault,
             what=f"The pods of {self.app.name} cannot be created, because {reason}.",
@@ -73,7 +73,7 @@ class _Refusal:
         )
 
 
-def refused_pods(cluster: Cluster) -> Iterator[Finding]:
+def refused_pods(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find workloads that have too few pods, and the object that blocks the creation of more pods."""
     for app in cluster.apps:
         refusal = _refusal(app, cluster)
@@ -123,7 +123,7 @@ def _refusal_of(controller: ReplicaSet | Job | Workload, app: App, cluster: Clus
     return None
 
 
-def _account(refusal: _Refusal, cluster: Cluster) -> Finding | None:
+def _account(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
     app = refusal.app
     reported = _ACCOUNT.search(refusal.message)
     name = reported[1] if reported else app.template.spec.service_account_name
@@ -144,7 +144,7 @@ def _account(refusal: _Refusal, cluster: Cluster) -> Finding | None:
     )
 
 
-def _quota(refusal: _Refusal, cluster: Cluster) -> Finding | None:
+def _quota(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
     app = refusal.app
     if unspecified := _UNSPECIFIED.search(refusal.message):
         name, resource = unspecified.groups()
@@ -159,7 +159,7 @@ def _quota(refusal: _Refusal, cluster: Cluster) -> Finding | None:
     return None if refusal.message else _exhausted_quota(refusal, _needs(app), cluster)
 
 
-def _unread_quota(refusal: _Refusal, name: str, resource: str) -> Finding:
+def _unread_quota(refusal: _Refusal, name: str, resource: str) -> DetectedDefect:
     """Report a quota that is known only from the API server's message."""
     namespace = refusal.app.namespace
     reason = f"they would exceed the limit of ResourceQuota {name} on {resource}"
@@ -169,7 +169,7 @@ def _unread_quota(refusal: _Refusal, name: str, resource: str) -> Finding:
     return replace(defect, shared=f"ResourceQuota {namespace}/{name}")
 
 
-def _exhausted_quota(refusal: _Refusal, needs: dict[str, float], cluster: Cluster) -> Finding | None:
+def _exhausted_quota(refusal: _Refusal, needs: dict[str, float], cluster: Cluster) -> DetectedDefect | None:
     """Report the first quota that has too little left for what one more pod `needs`."""
     app = refusal.app
     for resource, per_pod in needs.items():
@@ -198,7 +198,7 @@ def _needs(app: App) -> dict[str, float]:
     return needs
 
 
-def _limit_range(refusal: _Refusal, cluster: Cluster) -> Finding | None:
+def _limit_range(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
     app = refusal.app
     is_reported = _RANGE.search(refusal.message)
     if refusal.message and not is_reported:
@@ -235,7 +235,7 @@ def _out_of_range(container: Container, *, minimum: dict[str, str], maximum: dic
             yield f"requires at least {amount(name, minimum[name])}, but container {container.name} sets {value}"
 
 
-def _webhook(refusal: _Refusal, cluster: Cluster) -> Finding | None:
+def _webhook(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
     if denial := _WEBHOOK_DENIED.search(refusal.message):
         reason = f"the admission webhook {denial[1]} denies them: {quote(denial[2])}"
         fix = f"Change {refusal.app.name} to meet the requirements of the webhook {denial[1]}."
@@ -245,7 +245,7 @@ def _webhook(refusal: _Refusal, cluster: Cluster) -> Finding | None:
     return None
 
 
-def _unreachable_webhook(refusal: _Refusal, *, name: str, error: str, cluster: Cluster) -> Finding:
+def _unreachable_webhook(refusal: _Refusal, *, name: str, error: str, cluster: Cluster) -> DetectedDefect:
     hooks = ((each, hook) for each in cluster.state.of(WebhookConfiguration) for hook in each.webhooks)
     configuration, hook = next(((each, hook) for each, hook in hooks if hook.name == name), (None, None))
     address = hook.client_config.service if hook else None
@@ -275,13 +275,13 @@ def _webhook_backend(namespace: str, name: str, cluster: Cluster) -> tuple[App |
     return servers[0], "" if servers[0].ready_pods else f"calls Service {name}, which has no ready pods"
 
 
-def _other(refusal: _Refusal, cluster: Cluster) -> Finding | None:
+def _other(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
     app = refusal.app
     message = _PREAMBLE.sub("", refusal.message)
     if _QUOTA.search(message) or _ACCOUNT.search(message):
         what = f"{app.name} is still missing pods, although the error that blocked them has cleared: {quote(message)}."
         fix = f"Wait up to 17 minutes for Kubernetes to retry, or run a rollout restart of {app.name}."
-        return Finding(
+        return DetectedDefect(
             app=app,
             fault="bad_config",
             what=what,

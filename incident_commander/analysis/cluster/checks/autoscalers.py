@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from ....domain.cluster import Autoscaler, Condition
 from ....domain.texts.wording import counted
-from ...defects.finding import LATENT, POSSIBLE, Finding
+from ...defects.detected import LATENT, POSSIBLE, DetectedDefect
 from ..apps import App
 from ..kubectl import on, patch
 from ..output import quote
@@ -14,7 +14,7 @@ _SUGGESTED_GROWTH_FACTOR = 2
 """The factor by which the suggested command raises maxReplicas. The autoscaler does not say how many it needs."""
 
 
-def limited_autoscaler(cluster: Cluster) -> Iterator[Finding]:
+def limited_autoscaler(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find autoscalers that are at their maximum, or that cannot read their metric."""
     for scaler in cluster.state.of(Autoscaler):
         app = cluster.apps_inside(scaler.namespace).get(scaler.spec.scale_target_ref.name)
@@ -28,10 +28,10 @@ def limited_autoscaler(cluster: Cluster) -> Iterator[Finding]:
             yield _at_maximum(scaler, app, limited)
 
 
-def _without_metric(scaler: Autoscaler, app: App, condition: Condition, cluster: Cluster) -> Finding:
+def _without_metric(scaler: Autoscaler, app: App, condition: Condition, cluster: Cluster) -> DetectedDefect:
     what = f"The autoscaler of {app.name} cannot scale, because it cannot read its metric: {quote(condition.message)}."
     fix = f"Check that the metrics API works, and that the containers of {app.name} have resource requests."
-    return Finding(
+    return DetectedDefect(
         app=app,
         fault="bad_config",
         what=what,
@@ -43,7 +43,7 @@ def _without_metric(scaler: Autoscaler, app: App, condition: Condition, cluster:
     )
 
 
-def _at_maximum(scaler: Autoscaler, app: App, condition: Condition) -> Finding:
+def _at_maximum(scaler: Autoscaler, app: App, condition: Condition) -> DetectedDefect:
     max_replicas = scaler.spec.max_replicas
     what = (
         f"The autoscaler (HPA) of {app.name} is at its maximum of {counted(max_replicas, 'replica')}, and the load "
@@ -51,7 +51,7 @@ def _at_maximum(scaler: Autoscaler, app: App, condition: Condition) -> Finding:
     )
     fix = f"Raise maxReplicas of the autoscaler {scaler.name}, or reduce the load on {app.name}."
     command = patch(scaler, {"spec": {"maxReplicas": _SUGGESTED_GROWTH_FACTOR * max_replicas}})
-    return Finding(
+    return DetectedDefect(
         app=app,
         fault="overload",
         what=what,

@@ -6,8 +6,8 @@ from datetime import timedelta
 
 from ....domain.cluster import Claim, PersistentVolume, StorageClass, Template, quantity
 from ....domain.texts.wording import listed
+from ...defects.detected import DetectedDefect, of_pods
 from ...defects.explanation import Explanation
-from ...defects.finding import Finding, of_pods
 from ..failing_pods import FailingPods
 from ..kubectl import kubectl, on, patch
 from ..output import quote
@@ -22,7 +22,7 @@ _NO_PROVISIONER = "kubernetes.io/no-provisioner"
 _NO_CLAIM = re.compile(r'persistentvolumeclaim "([^"]+)" not found')
 
 
-def unusable_claim(failing: FailingPods, name: str, cluster: Cluster) -> Finding | None:
+def unusable_claim(failing: FailingPods, name: str, cluster: Cluster) -> DetectedDefect | None:
     """Return the defect of a claim that an unscheduled pod uses, or None if the claim is not the problem."""
     app = failing.app
     rejection = failing.pod.status.condition("PodScheduled", "False")
@@ -55,7 +55,7 @@ def _problem(claim: Claim, message: str, cluster: Cluster) -> Explanation | None
     return _unbound(claim, message, cluster) if claim.status.phase == "Pending" else None
 
 
-def _missing(failing: FailingPods, name: str, cluster: Cluster) -> Finding:
+def _missing(failing: FailingPods, name: str, cluster: Cluster) -> DetectedDefect:
     app = failing.app
     what = f"{app.name} cannot start, because its PersistentVolumeClaim {name} does not exist"
     sizes = (_size(each) for each in cluster.inside(PersistentVolume, "") if each.status.phase == "Available")

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 from ....domain.cluster import Pod, Workload
 from ....domain.texts.wording import duration
-from ...defects.finding import CERTAIN, Finding, of_pods
+from ...defects.detected import CERTAIN, DetectedDefect, of_pods
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import kubectl, patch_pods
@@ -22,7 +22,7 @@ _COMPONENTS = frozenset(
 )
 
 
-def stalled_control_plane(cluster: Cluster) -> Iterator[Finding]:
+def stalled_control_plane(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Detect a scheduler that ignores new pods, and controllers that do not act on changed workloads."""
     yield from _scheduler(cluster)
     yield from _controllers(cluster)
@@ -33,7 +33,7 @@ def is_component(app: App) -> bool:
     return app.namespace == "kube-system" and app.name in _COMPONENTS
 
 
-def _scheduler(cluster: Cluster) -> Iterator[Finding]:
+def _scheduler(cluster: Cluster) -> Iterator[DetectedDefect]:
     for failing in cluster.failing_pods:
         pod, app = failing.pod, failing.app
         if not _awaits_scheduler(pod) or cluster.now - pod.created < _MAX_RESPONSE_TIME:
@@ -65,7 +65,7 @@ def _awaits_scheduler(pod: Pod) -> bool:
     return not (was_processed or is_on_fargate(pod) or pod.spec.scheduling_gates)
 
 
-def _controllers(cluster: Cluster) -> Iterator[Finding]:
+def _controllers(cluster: Cluster) -> Iterator[DetectedDefect]:
     for app in cluster.apps:
         workload = app.owner
         if not isinstance(workload, Workload) or workload.metadata.generation <= workload.status.observed_generation:
@@ -82,10 +82,10 @@ def _controllers(cluster: Cluster) -> Iterator[Finding]:
 
 def _stalled(
     component: str, what: str, *, since: datetime, victim: App, explains: tuple[FailingPods, ...] = ()
-) -> Finding:
+) -> DetectedDefect:
     fix = f"Restart {component} on the control plane. On a managed cluster such as EKS, contact the provider."
     command = kubectl("kube-system", "get", "lease", component, "-o", "yaml")
-    return Finding(
+    return DetectedDefect(
         app=None,
         fault="control_plane_failure",
         what=what,

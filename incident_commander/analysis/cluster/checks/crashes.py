@@ -8,7 +8,7 @@ from ....domain.base import ServiceName
 from ....domain.cluster import Condition, Container, ContainerStatus, Job, Pod
 from ....domain.findings import FaultKind
 from ....domain.texts.wording import counted, duration, listed
-from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding, anything, of_pods
+from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect, anything, of_pods
 from ..apps import App
 from ..errors import fault_of, with_cause
 from ..failing_pods import FailingPods, keeps_ending
@@ -24,7 +24,7 @@ _MAX_TERSE_ERROR_CHARS = 100
 """An error with fewer characters, including its time and logger, rarely says more than that something failed."""
 
 
-def crashing_container(cluster: Cluster) -> Iterator[Finding]:
+def crashing_container(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find containers that exit repeatedly, and quote their last log output."""
     for failing in cluster.failing_pods:
         for container, status in failing.containers:
@@ -32,7 +32,7 @@ def crashing_container(cluster: Cluster) -> Iterator[Finding]:
                 yield _crash(failing, container, status, cluster)
 
 
-def stuck_pod(cluster: Cluster) -> Iterator[Finding]:
+def stuck_pod(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find pods that are still not ready after a long time."""
     for failing in cluster.failing_pods:
         init_container = _running_init_container(failing.pod)
@@ -46,7 +46,7 @@ def stuck_pod(cluster: Cluster) -> Iterator[Finding]:
             yield _stuck_unready(failing, waited)
 
 
-def failed_job(cluster: Cluster) -> Iterator[Finding]:
+def failed_job(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find Jobs that have failed, unless a later run of the same CronJob has begun."""
     for app in cluster.apps:
         job = app.owner
@@ -54,7 +54,7 @@ def failed_job(cluster: Cluster) -> Iterator[Finding]:
             yield _job_failure(app, job, condition, cluster)
 
 
-def _crash(failing: FailingPods, container: Container, status: ContainerStatus, cluster: Cluster) -> Finding:
+def _crash(failing: FailingPods, container: Container, status: ContainerStatus, cluster: Cluster) -> DetectedDefect:
     output = recent_output(failing, cluster, container.name)
     termination_message = status.ended.message.strip() if status.ended else ""
     last_line = last_words(output) or termination_message.rpartition("\n")[2]
@@ -110,7 +110,7 @@ def _running_init_container(pod: Pod) -> Container | None:
     return None
 
 
-def _stuck(failing: FailingPods, waited: timedelta, detail: str = "") -> Finding:
+def _stuck(failing: FailingPods, waited: timedelta, detail: str = "") -> DetectedDefect:
     """Return the defect of a stuck pod. `detail` continues the sentence that describes it."""
     what = f"A pod of {failing.app.name} has not been ready for {duration(waited.total_seconds())}{detail}."
     return of_pods(
@@ -125,7 +125,9 @@ def _stuck(failing: FailingPods, waited: timedelta, detail: str = "") -> Finding
     )
 
 
-def _stuck_initialising(failing: FailingPods, container: Container, waited: timedelta, cluster: Cluster) -> Finding:
+def _stuck_initialising(
+    failing: FailingPods, container: Container, waited: timedelta, cluster: Cluster
+) -> DetectedDefect:
     name = container.name
     if container.restart_policy == "Always":
         detail = f", because its sidecar container {name} is not ready"
@@ -142,7 +144,7 @@ def _stuck_initialising(failing: FailingPods, container: Container, waited: time
     return with_cause(defect, failing, container, line, cluster)
 
 
-def _stuck_unready(failing: FailingPods, waited: timedelta) -> Finding:
+def _stuck_unready(failing: FailingPods, waited: timedelta) -> DetectedDefect:
     app, pod = failing.app, failing.pod
     if isinstance(app.owner, Job) and (sidecars := _outliving(pod)):
         what = f"Job {app.owner.name} cannot finish: its work is done, but the sidecar {sidecars} is still running."
@@ -168,7 +170,7 @@ def _failing_gate(pod: Pod) -> Condition | None:
     return next((gate for gate in gates if gate.message or gate.reason), None)
 
 
-def _job_failure(app: App, job: Job, condition: Condition, cluster: Cluster) -> Finding:
+def _job_failure(app: App, job: Job, condition: Condition, cluster: Cluster) -> DetectedDefect:
     pods = (pod for pod in app.pods if pod.owner and pod.owner.name == job.name)
     ends = (status.ended for pod in pods for status in pod.statuses)
     crashes = [ended for ended in ends if ended and ended.exit_code]
@@ -183,7 +185,7 @@ def _job_failure(app: App, job: Job, condition: Condition, cluster: Cluster) -> 
     what += f", and its last output was {quote_line(line)}." if line else "."
     fix = f"Read the logs of Job {job.name}, correct the cause, and run the Job again."
     command = on(job, "logs" if crashes else "describe")  # a Job that runs out of time deletes its pods
-    return Finding(
+    return DetectedDefect(
         app=app,
         fault=fault,
         what=what,

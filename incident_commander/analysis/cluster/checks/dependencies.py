@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from ....domain.cluster import Service, Template, Workload
 from ....domain.texts.wording import listed
-from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding
+from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect
 from ..apps import App
 from ..failing_pods import SETTLED
 from ..kubectl import change, kubectl, on, patch, patch_pods
@@ -18,7 +18,7 @@ from ..view import Call, Cluster
 from .services import misrouted
 
 
-def wrong_address(cluster: Cluster) -> Iterator[Finding]:
+def wrong_address(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find addresses that refer to a missing Service, the wrong Service or the wrong port.
 
     Also find pods that cannot resolve addresses.
@@ -33,7 +33,7 @@ def wrong_address(cluster: Cluster) -> Iterator[Finding]:
         yield from _wrong_addresses(calls, cluster)
 
 
-def _wrong_addresses(calls: list[Call], cluster: Cluster) -> Iterator[Finding]:
+def _wrong_addresses(calls: list[Call], cluster: Cluster) -> Iterator[DetectedDefect]:
     """Check the addresses of one workload. A defect is proven if the workload logs errors about its address."""
     called = {call.service.name for call in calls if call.service}
     for call in calls:
@@ -45,7 +45,7 @@ def _wrong_addresses(calls: list[Call], cluster: Cluster) -> Iterator[Finding]:
             yield replace(defect, certainty=PROVEN) if _is_in_errors(call, cluster) else defect
 
 
-def _no_service(call: Call, called: set[str], cluster: Cluster) -> Finding | None:
+def _no_service(call: Call, called: set[str], cluster: Cluster) -> DetectedDefect | None:
     """Check an address that matches no Service. `called` names the Services in the caller's other addresses."""
     app = call.caller
     excluded = called | {app.name}
@@ -60,7 +60,7 @@ def _no_service(call: Call, called: set[str], cluster: Cluster) -> Finding | Non
     return _misnamed_service(call, excluded, cluster)
 
 
-def _localhost(call: Call, excluded: set[str], cluster: Cluster) -> Finding | None:
+def _localhost(call: Call, excluded: set[str], cluster: Cluster) -> DetectedDefect | None:
     """Report a variable that is named after a Service but points to the caller's own pod."""
     template = call.caller.template
     if len(template.spec.containers) > 1 or call.address.port in served_by(template):
@@ -82,7 +82,7 @@ def _should_match_service(call: Call, cluster: Cluster) -> bool:
     return cluster.state.lists_all(Service, namespace) or cluster.find(Service, call.caller.namespace, name) is not None
 
 
-def _misnamed_service(call: Call, excluded: set[str], cluster: Cluster) -> Finding:
+def _misnamed_service(call: Call, excluded: set[str], cluster: Cluster) -> DetectedDefect:
     app = call.caller
     namespace, name = call.address.service(app.namespace)
     missing = f"but there is no Service {name} in namespace {namespace}"
@@ -99,11 +99,11 @@ def _misnamed_service(call: Call, excluded: set[str], cluster: Cluster) -> Findi
     return _readdress(call, missing, host="", certainty=CERTAIN if is_needed else LATENT)
 
 
-def _unexposed(call: Call, server: App) -> Finding:
+def _unexposed(call: Call, server: App) -> DetectedDefect:
     what = f"{server.name} has no Service, so {call.caller.name} cannot resolve its address {call.address}."
     ports = [f"--port={call.address.port}"] if call.address.port else []
     ports += [f"--target-port={each.container_port}" for each in server.template.main.ports[:1]]
-    return Finding(
+    return DetectedDefect(
         app=server,
         fault="routing_misconfiguration",
         what=what,
@@ -117,7 +117,7 @@ def _unexposed(call: Call, server: App) -> Finding:
     )
 
 
-def _other_service(call: Call, service: Service, called: set[str], cluster: Cluster) -> Finding | None:
+def _other_service(call: Call, service: Service, called: set[str], cluster: Cluster) -> DetectedDefect | None:
     """Report a variable that is named after one Service but contains the address of an unrelated Service."""
     intended = core(call.address.variable)
     if intended in core(service.name) or core(service.name) in intended:
@@ -129,7 +129,7 @@ def _other_service(call: Call, service: Service, called: set[str], cluster: Clus
     return _readdress(call, f"although the variable's name suggests Service {name}", host=name, certainty=POSSIBLE)
 
 
-def _wrong_port(call: Call, service: Service, cluster: Cluster) -> Finding | None:
+def _wrong_port(call: Call, service: Service, cluster: Cluster) -> DetectedDefect | None:
     app, address = call.caller, call.address
     ports = [each.port for each in service.spec.ports]
     if not address.port or not ports or address.port in ports or service.spec.type == "ExternalName":
@@ -159,14 +159,14 @@ def _has_service_changed(call: Call, all_calls: list[Call], pod_ports: set[int])
     return has_several_callers or (call.address.port in pod_ports and not _is_new(call))
 
 
-def _without_cluster_dns(app: App) -> Iterator[Finding]:
+def _without_cluster_dns(app: App) -> Iterator[DetectedDefect]:
     spec = app.template.spec
     policy = "Default" if spec.host_network and spec.dns_policy == "ClusterFirst" else spec.dns_policy
     if policy in ("Default", "None"):
         setting = f"dnsPolicy {spec.dns_policy}" + (" on the host network" if spec.host_network else "")
         what = f"{app.name} cannot resolve Service names, because its {setting} bypasses the cluster's DNS."
         policy = "ClusterFirstWithHostNet" if spec.host_network else "ClusterFirst"
-        yield Finding(
+        yield DetectedDefect(
             app=app,
             fault="routing_misconfiguration",
             what=what,
@@ -178,15 +178,15 @@ def _without_cluster_dns(app: App) -> Iterator[Finding]:
         )
 
 
-def _readdress(call: Call, reason: str, *, host: str, certainty: float) -> Finding:
+def _readdress(call: Call, reason: str, *, host: str, certainty: float) -> DetectedDefect:
     address = call.address
     what = f"The environment variable {address.variable} of {call.caller.name} points to {address}, {reason}."
     value = address.value.replace(address.host, host) if host else ""
     return _misconfigured(call, what, variable=address.variable, value=value, certainty=certainty)
 
 
-def _misconfigured(call: Call, what: str, *, variable: str, value: str, certainty: float) -> Finding:
-    """Return a finding about a wrong variable. `value` is the correct value, or an empty string if it is unknown."""
+def _misconfigured(call: Call, what: str, *, variable: str, value: str, certainty: float) -> DetectedDefect:
+    """Return a defect about a wrong variable. `value` is the correct value, or an empty string if it is unknown."""
     app = call.caller
     if not value:
         fix = f"Correct {variable} in {app.name}, or create the Service."
@@ -197,7 +197,7 @@ def _misconfigured(call: Call, what: str, *, variable: str, value: str, certaint
     else:
         fix = f"Set {variable} to {value} in {app.name}."
         command = change(app, "set env", f"--containers={call.address.container}", f"{variable}={value}")
-    return Finding(
+    return DetectedDefect(
         app=app,
         fault="routing_misconfiguration",
         what=what,

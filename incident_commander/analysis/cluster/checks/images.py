@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from ....domain.cluster import Container, Template
+from ...defects.detected import DetectedDefect, of_pods
 from ...defects.explanation import Explanation
-from ...defects.finding import Finding, of_pods
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_container
@@ -26,7 +26,7 @@ _UNKNOWN = re.compile(r"not found|NotFound|manifest unknown|name unknown|does no
 _MISSING_SECRET = re.compile(r"image pull secrets \(([^)]+)\)")
 
 
-def unavailable_image(cluster: Cluster) -> Iterator[Finding]:
+def unavailable_image(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find containers that are waiting for an image that the kubelet cannot pull."""
     for failing in cluster.failing_pods:
         for container, status in failing.containers:
@@ -35,7 +35,7 @@ def unavailable_image(cluster: Cluster) -> Iterator[Finding]:
                 yield _pull_failure(failing, container, state=waiting.reason, message=waiting.message)
 
 
-def _pull_failure(failing: FailingPods, container: Container, *, state: str, message: str) -> Finding:
+def _pull_failure(failing: FailingPods, container: Container, *, state: str, message: str) -> DetectedDefect:
     app, image = failing.app, container.image
     if state == "ImagePullBackOff":  # only the events say why the last attempt failed
         message = next(
@@ -51,7 +51,7 @@ def _pull_failure(failing: FailingPods, container: Container, *, state: str, mes
     return _defect(failing, image, _rejection(failing, registry, state, message))
 
 
-def _defect(failing: FailingPods, image: str, explanation: Explanation) -> Finding:
+def _defect(failing: FailingPods, image: str, explanation: Explanation) -> DetectedDefect:
     what = f"The image {image} of {failing.app.name} cannot be pulled, because {explanation.reason}."
     return of_pods(
         failing, fault="image_pull_failure", what=what, fix=explanation.fix, command=explanation.command, aspect=_images

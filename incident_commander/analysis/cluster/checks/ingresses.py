@@ -7,8 +7,8 @@ from typing import NamedTuple
 from ....domain.cluster import Ingress, Service
 from ....domain.cluster.network import BackendService
 from ....domain.texts.wording import listed
+from ...defects.detected import CERTAIN, PROBABLE, DetectedDefect
 from ...defects.explanation import Explanation
-from ...defects.finding import CERTAIN, PROBABLE, Finding
 from ..kubectl import on, patch
 from ..output import quote
 from ..view import Cluster
@@ -34,7 +34,7 @@ class _Route(NamedTuple):
         return patch(self.ingress, [{"op": "replace", "path": f"{self.pointer}/{field}", "value": value}], "json")
 
 
-def broken_ingress(cluster: Cluster) -> Iterator[Finding]:
+def broken_ingress(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find routes to a missing Service or port, and load balancers that could not be set up."""
     for ingress in cluster.state.of(Ingress):
         for route in _routes(ingress):
@@ -56,7 +56,7 @@ def _routes(ingress: Ingress) -> list[_Route]:
     return [route for route in routes if route.backend.name and route.backend.port.name != "use-annotation"]
 
 
-def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[Finding]:
+def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[DetectedDefect]:
     """Report a load balancer that could not be set up, according to its controller's latest event."""
     latest = next((each for each in cluster.events(entry) if each.reason in _FAILED + _SUCCEEDED), None)
     if latest is None or latest.reason in _SUCCEEDED or cluster.now - latest.last > _RETRIED_WITHIN:
@@ -67,7 +67,7 @@ def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[Findi
     apps = [app for service in filter(None, services) for app in cluster.behind(service)]
     what = f"The load balancer of {entry.kind} {entry.name} cannot be set up: {quote(latest.message)}."
     fix = f"Correct the annotations of {entry.kind} {entry.name}, or the cloud resource named in the error."
-    yield Finding(
+    yield DetectedDefect(
         app=next(iter(apps), None),
         fault="routing_misconfiguration",
         what=what,
@@ -82,7 +82,7 @@ def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[Findi
     )
 
 
-def _missing_service(route: _Route, cluster: Cluster) -> Finding | None:
+def _missing_service(route: _Route, cluster: Cluster) -> DetectedDefect | None:
     namespace, name = route.ingress.namespace, route.backend.name
     if not cluster.lacks(Service, namespace, name):
         return None
@@ -100,7 +100,7 @@ def _missing_service(route: _Route, cluster: Cluster) -> Finding | None:
     return _broken_route(route, None, explanation, cluster)
 
 
-def _missing_port(route: _Route, cluster: Cluster) -> Finding | None:
+def _missing_port(route: _Route, cluster: Cluster) -> DetectedDefect | None:
     service = cluster.find(Service, route.ingress.namespace, route.backend.name)
     port = route.backend.port.name or route.backend.port.number
     if not service or not service.spec.ports or any(port in (each.port, each.name) for each in service.spec.ports):
@@ -114,14 +114,16 @@ def _missing_port(route: _Route, cluster: Cluster) -> Finding | None:
     return _broken_route(route, service, explanation, cluster)
 
 
-def _broken_route(route: _Route, intended: Service | None, explanation: Explanation, cluster: Cluster) -> Finding:
+def _broken_route(
+    route: _Route, intended: Service | None, explanation: Explanation, cluster: Cluster
+) -> DetectedDefect:
     ingress = route.ingress
     if intended:
         app = next(iter(cluster.behind(intended)), None)
     else:
         app = cluster.apps_inside(ingress.namespace).get(route.backend.name)
     edge = cluster.state.service(ingress)
-    return Finding(
+    return DetectedDefect(
         app=app,
         fault="routing_misconfiguration",
         what=f"Ingress {ingress.name} routes {route.path} to {explanation.reason}.",

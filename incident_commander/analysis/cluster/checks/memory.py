@@ -5,8 +5,8 @@ from collections.abc import Iterator
 
 from ....domain.cluster import Container, ContainerStatus, Template, quantity, quantity_text
 from ....domain.texts.wording import counted
+from ...defects.detected import PROBABLE, PROVEN, DetectedDefect, of_pods
 from ...defects.explanation import Explanation
-from ...defects.finding import PROBABLE, PROVEN, Finding, of_pods
 from ..failing_pods import FailingPods, has_just_ended, keeps_ending
 from ..kubectl import change, on, patch_pods
 from ..output import quote
@@ -21,7 +21,7 @@ _SUGGESTED_LIMIT_FACTOR = 2
 """By how much a fix multiplies a memory limit. A killed container does not show how much it would need."""
 
 
-def out_of_memory(failing: FailingPods, cluster: Cluster) -> Iterator[Finding]:
+def out_of_memory(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find the containers of a failing pod that are OOM-killed, while they run or before they can start."""
     if failing.is_creating and _is_sandbox_killed(failing):
         yield _defect(failing, failing.pod.main, "is OOM-killed before it can start", PROVEN)
@@ -56,7 +56,7 @@ def _how_killed(status: ContainerStatus) -> str:
     return "was OOM-killed"
 
 
-def _defect(failing: FailingPods, container: Container, how: str, certainty: float) -> Finding:
+def _defect(failing: FailingPods, container: Container, how: str, certainty: float) -> DetectedDefect:
     reason, fix, command = _exceeded_limit(failing, container)
     what = f"{failing.title(container)} {how}, because {reason}."
     return of_pods(

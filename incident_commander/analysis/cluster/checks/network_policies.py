@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from ....domain.base import ServiceName
 from ....domain.cluster import Namespace, NetworkPolicy
 from ....domain.cluster.network import Peer, PolicyRule
-from ...defects.finding import CERTAIN, POSSIBLE, Finding
+from ...defects.detected import CERTAIN, POSSIBLE, DetectedDefect
 from ..apps import App
 from ..kubectl import on
 from ..ports import number_of, served_by
@@ -19,7 +19,7 @@ _Policies = defaultdict[tuple[App, str], list[NetworkPolicy]]
 """The policies that apply to a workload in a direction, which is `Ingress` or `Egress`."""
 
 
-def blocking_policy(cluster: Cluster) -> Iterator[Finding]:
+def blocking_policy(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find network policies that block a workload's required traffic."""
     policies = _policies_by_app(cluster)
     if not policies:
@@ -55,14 +55,14 @@ def _callees(caller: App, by_service: defaultdict[ServiceName, list[App]], clust
             yield candidates[0]
 
 
-def _blocked_dns(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iterator[Finding]:
+def _blocked_dns(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iterator[DetectedDefect]:
     if not policies or not cluster.dependencies.get(app.service):
         return
     if not any(_allows_dns(rule, app, cluster) for policy in policies for rule in policy.spec.egress):
         yield _blocked(app, policies, f"the egress traffic of {app.name} to DNS (port 53)", victim=app)
 
 
-def _blocked_call(caller: App, callee: App, policies: _Policies, cluster: Cluster) -> Iterator[Finding]:
+def _blocked_call(caller: App, callee: App, policies: _Policies, cluster: Cluster) -> Iterator[DetectedDefect]:
     inbound = policies[callee, "Ingress"]
     outbound = policies[caller, "Egress"]
     ports = served_by(callee.template)
@@ -74,7 +74,7 @@ def _blocked_call(caller: App, callee: App, policies: _Policies, cluster: Cluste
         yield _blocked(caller, outbound, f"the egress traffic from {caller.name} to {callee.name}", victim=caller)
 
 
-def _isolated(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iterator[Finding]:
+def _isolated(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iterator[DetectedDefect]:
     """Report a server that accepts no traffic. A namespace's default policy counts only if the server has an alert."""
     if not policies or not served_by(app.template) or any(policy.spec.ingress for policy in policies):
         return
@@ -127,12 +127,12 @@ def _is_inside(peer: Peer, policy_namespace: str, other: str, cluster: Cluster) 
 
 def _blocked(
     app: App, policies: list[NetworkPolicy], traffic: str, *, victim: App, certainty: float = CERTAIN
-) -> Finding:
+) -> DetectedDefect:
     policy = max(policies, key=lambda each: each.written)
     fix = (
         f"Add a rule for this traffic to the network policy {policy.name}, or delete the policy if it is not intended."
     )
-    return Finding(
+    return DetectedDefect(
         app=app,
         fault="routing_misconfiguration",
         what=f"NetworkPolicy {policy.name} blocks {traffic}.",

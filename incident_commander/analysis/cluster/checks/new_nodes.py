@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from ....domain.cluster import Event, Node
 from ....domain.texts.wording import duration
-from ...defects.finding import LATENT, PROBABLE, Finding, of_pods
+from ...defects.detected import LATENT, PROBABLE, DetectedDefect, of_pods
 from ..failing_pods import FailingPods
 from ..kubectl import kubectl, on
 from ..node_agents import reported_on
@@ -32,7 +32,7 @@ _LAUNCH_FAILED = ("ScaleUpFailed", "FailedToScaleUpGroup", "ScaleUpTimedOut")
 _OVERHEAD = re.compile(r"daemonset overhead=\{[^}]*\}, ")
 
 
-def on_fargate(failing: FailingPods, cluster: Cluster) -> Finding:
+def on_fargate(failing: FailingPods, cluster: Cluster) -> DetectedDefect:
     """Explain a pod that is waiting for Fargate. It is a defect only if Fargate reports a failure or takes too long."""
     app = failing.app
     waited = cluster.now - failing.pod.created
@@ -55,8 +55,8 @@ def on_fargate(failing: FailingPods, cluster: Cluster) -> Finding:
     )
 
 
-def overdue(defect: Finding, failing: FailingPods, cluster: Cluster) -> Finding:
-    """Restate a finding about a pod whose new node was announced long ago."""
+def overdue(defect: DetectedDefect, failing: FailingPods, cluster: Cluster) -> DetectedDefect:
+    """Restate a defect about a pod whose new node was announced long ago."""
     announced = next(each.message for each in cluster.events(failing.pod) if each.reason in SCALING_UP)
     nodes = (cluster.find(Node, "", name) for name in _NODE.findall(announced))
     node = next((each for each in nodes if each), None)
@@ -67,7 +67,7 @@ def overdue(defect: Finding, failing: FailingPods, cluster: Cluster) -> Finding:
     return replace(defect, what=what, fix=fix, command=command, aspect=None, needs_node=True)
 
 
-def with_refusal(defect: Finding, failing: FailingPods, cluster: Cluster) -> Finding | None:
+def with_refusal(defect: DetectedDefect, failing: FailingPods, cluster: Cluster) -> DetectedDefect | None:
     """Add the node autoscaler's reason for not adding a node. Return None if it has not refused."""
     latest = next((each for each in cluster.events(failing.pod) if each.reason in SCALING_UP or _refuses(each)), None)
     if latest is None or latest.reason in SCALING_UP:

@@ -9,7 +9,7 @@ from datetime import timedelta
 from ....domain.cluster import Condition, DaemonSet, Node
 from ....domain.findings import FaultKind
 from ....domain.texts.wording import listed
-from ...defects.finding import LATENT, POSSIBLE, PROVEN, Finding
+from ...defects.detected import LATENT, POSSIBLE, PROVEN, DetectedDefect
 from ..apps import App
 from ..contrast import label_of
 from ..failing_pods import FailingPods
@@ -32,7 +32,7 @@ _NETWORK = re.compile(r"\bcni\b|network ?plugin|setup network|network (is )?not 
 _PRESSURES = {"MemoryPressure": "memory", "DiskPressure": "disk space", "PIDPressure": "process IDs"}
 
 
-def failed_node(cluster: Cluster) -> Iterator[Finding]:
+def failed_node(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find nodes that cannot run pods. All failing pods on a node are reported as one defect."""
     by_node: defaultdict[str, list[FailingPods]] = defaultdict(list)
     for failing in cluster.failing_pods:
@@ -51,7 +51,7 @@ def _is_retired(node: Node, cluster: Cluster) -> bool:
     return is_leaving(node) and not any(pod.is_active for pod in pods)
 
 
-def _with_shared_subnets(defects: list[Finding], cluster: Cluster) -> list[Finding]:
+def _with_shared_subnets(defects: list[DetectedDefect], cluster: Cluster) -> list[DetectedDefect]:
     """Give the nodes that have no free IP address one shared cause, because they take them from the same subnets."""
     exhausted = [defect for defect in defects if defect.fault == "network_fault"]
     nodes = {defect.name for defect in exhausted}
@@ -60,7 +60,7 @@ def _with_shared_subnets(defects: list[Finding], cluster: Cluster) -> list[Findi
     zones = sorted({label_of(defect.explains[0].pod, ZONE, cluster) for defect in exhausted} - {""})
     where = f" in {listed(zones)}" if zones else ""
 
-    def as_shared(defect: Finding) -> Finding:
+    def as_shared(defect: DetectedDefect) -> DetectedDefect:
         quotation = defect.what.partition(": ")[2]
         return replace(
             defect,
@@ -75,7 +75,7 @@ def _with_shared_subnets(defects: list[Finding], cluster: Cluster) -> list[Findi
     return [as_shared(defect) if defect in exhausted else defect for defect in defects]
 
 
-def _by_condition(node: Node, problem: Condition, failing_pods: list[FailingPods], cluster: Cluster) -> Finding:
+def _by_condition(node: Node, problem: Condition, failing_pods: list[FailingPods], cluster: Cluster) -> DetectedDefect:
     is_down = problem.type not in _PRESSURES
     affected = [
         app
@@ -84,7 +84,7 @@ def _by_condition(node: Node, problem: Condition, failing_pods: list[FailingPods
     ]
     what, fix = _described(node, problem)
     what = f"{what} {reported_on(node, cluster)}".strip()
-    return Finding(
+    return DetectedDefect(
         app=None,
         fault="node_failure",
         what=what,
@@ -136,7 +136,7 @@ def _described(node: Node, problem: Condition) -> tuple[str, str]:
     )
 
 
-def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: Cluster) -> Iterator[Finding]:
+def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: Cluster) -> Iterator[DetectedDefect]:
     """Report a node whose container runtime or network plugin fails for new pods.
 
     This can happen even while the node is ready.
@@ -159,7 +159,7 @@ def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: Cluster) 
         else:
             continue
         what = f"Node {name} cannot start pods, because {reason}: {quote(message)}."
-        yield Finding(
+        yield DetectedDefect(
             app=None,
             fault=fault,
             what=what,

@@ -1,4 +1,4 @@
-"""Reports the failures of operators, as the reason for another finding or as a defect of their own."""
+"""Reports the failures of operators, as the reason for another defect or as a defect of their own."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -6,7 +6,7 @@ from dataclasses import replace
 from ....domain.base import ServiceName
 from ....domain.cluster import Autoscaler, Custom, Namespace, Service
 from ....domain.cluster.workloads import Managed
-from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
+from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect
 from ..apps import App
 from ..errors import fault_of
 from ..kubectl import on
@@ -18,7 +18,7 @@ _MAX_QUOTED_REPORTS = 3
 """The maximum number of reports in a description. Those closest to the cause are kept."""
 
 
-def failing_operator(cluster: Cluster) -> Iterator[Finding]:
+def failing_operator(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find custom resources that have a failing condition or a repeated warning."""
     operators = cluster.index(Operators)
     failures = operators.failures(each for each in operators.objects if operators.is_current(each))
@@ -32,7 +32,7 @@ def failing_operator(cluster: Cluster) -> Iterator[Finding]:
         yield _operator_defect(report, dependents.get(key_of(report.about), []), operators)
 
 
-def with_reports(defect: Finding, operators: Operators) -> Finding:
+def with_reports(defect: DetectedDefect, operators: Operators) -> DetectedDefect:
     """Add what operators report about the object that a defect is about, or about a workload that fails."""
     if isinstance(defect.about, Namespace) and (reports := operators.of_apis_in(defect.what)):
         return replace(_quoting(defect, reports), fix=_fix(reports[0].about))
@@ -50,7 +50,7 @@ def with_reports(defect: Finding, operators: Operators) -> Finding:
     return _quoting(defect, operators.reports_behind(app)) if defect.is_symptom else defect
 
 
-def _operator_defect(report: Report, dependents: list[App], operators: Operators) -> Finding:
+def _operator_defect(report: Report, dependents: list[App], operators: Operators) -> DetectedDefect:
     alerting = operators.cluster.alerting
     about = report.about
     reports = operators.reports([about])
@@ -60,7 +60,7 @@ def _operator_defect(report: Report, dependents: list[App], operators: Operators
     has_alert = (app.service if app else ServiceName(name)) in alerting
     is_release = app is not None and isinstance(app.owner, Managed) and key_of(app.owner) == key_of(about)
     fault = fault_of(" ".join(origin.messages)) or ("bad_deploy" if is_release else "bad_config")
-    return Finding(
+    return DetectedDefect(
         app=app,
         fault=fault,
         what=_text(reports),
@@ -84,28 +84,28 @@ def _certainty(report: Report, *, has_alert: bool, is_used: bool) -> float:
     return POSSIBLE if is_used and report.is_firm else LATENT
 
 
-def _reports_about(defect: Finding, operators: Operators) -> list[Report]:
+def _reports_about(defect: DetectedDefect, operators: Operators) -> list[Report]:
     """Return the failures behind the object that must be corrected, and behind the objects that are missing."""
     keys = with_owner(defect.about) if defect.about else []
     namesakes = (each for _, namespace, name in defect.lacks for each in operators.named(namespace, name))
     return operators.reports((*operators.connected([*keys, *defect.lacks]), *namesakes))
 
 
-def _attributed_to_api(defect: Finding, app: App, api: Custom, cluster: Cluster) -> Finding:
+def _attributed_to_api(defect: DetectedDefect, app: App, api: Custom, cluster: Cluster) -> DetectedDefect:
     """Move an autoscaler's defect to the workload that serves its failing metrics API."""
     services = (cluster.find(Service, reference.namespace, reference.name) for reference in api.references)
     servers = (server for service in services if service for server in cluster.behind(service))
     return replace(defect, app=next(servers, app), victims=(app.service,), shared=f"API {api.name}", is_symptom=True)
 
 
-def _caused_by(defect: Finding, reports: list[Report], *, has_alert: bool) -> Finding:
+def _caused_by(defect: DetectedDefect, reports: list[Report], *, has_alert: bool) -> DetectedDefect:
     origin = reports[0].about
     has_impact = defect.certainty > LATENT or has_alert
     certainty = max(defect.certainty, CERTAIN) if has_impact else defect.certainty
     return replace(_quoting(defect, reports), fix=_fix(origin), command=on(origin, "describe"), certainty=certainty)
 
 
-def _quoting(defect: Finding, reports: list[Report]) -> Finding:
+def _quoting(defect: DetectedDefect, reports: list[Report]) -> DetectedDefect:
     if not reports:
         return defect
     return replace(defect, what=f"{defect.what} {_text(reports)}", quotes=tuple(key_of(each.about) for each in reports))

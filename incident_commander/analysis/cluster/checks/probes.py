@@ -8,7 +8,7 @@ from functools import cache, partial
 
 from ....domain.cluster import Container, ContainerStatus, Event, Pod, Probe, Template
 from ....domain.texts.wording import listed
-from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, Finding, anything, of_pods
+from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect, anything, of_pods
 from ..apps import App
 from ..contrast import healthy_pods, twins_of, was_ready
 from ..errors import fault_of, with_cause
@@ -60,7 +60,7 @@ class _Failure:
 
     def defect(
         self, how: str, fix: str, fields: Mapping[str, object] | None = None, *, certainty: float = PROVEN
-    ) -> Finding:
+    ) -> DetectedDefect:
         """Return the defect of this probe, with a command that sets the probe's `fields` if they are given."""
         app = self.failing.app
         effect = "the pod receives no requests" if self.name == "readiness" else "the container is restarted"
@@ -89,7 +89,7 @@ class _Failure:
         return on(self.failing.pod, "logs", "-c", self.container.name)
 
 
-def failing_probe(cluster: Cluster) -> Iterator[Finding]:
+def failing_probe(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find probes that keep a container unready or restart it, and identify why each probe fails."""
     healthy_pods_of = cache(partial(healthy_pods, cluster=cluster))
     for failing in cluster.failing_pods:
@@ -117,7 +117,7 @@ def _failures(failing: FailingPods, healthy_pods_of: Callable[[App], list[Pod]],
             )
 
 
-def _misconfiguration(failure: _Failure) -> Finding | None:
+def _misconfiguration(failure: _Failure) -> DetectedDefect | None:
     """Check the probe's settings, except those that are known to work elsewhere."""
     if not failure.works and (defect := _port(failure)):
         return defect
@@ -161,7 +161,7 @@ def _fails(name: str, status: ContainerStatus, event: Event | None, now: datetim
     return was_killed and (keeps_ending(status, now) or (fails_again and now - event.last < _STARTING))
 
 
-def _port(failure: _Failure) -> Finding | None:
+def _port(failure: _Failure) -> DetectedDefect | None:
     target = failure.probe.target
     served = served_by(failure.failing.pod)
     if target is None or not served or (failure.message and not _NO_CONNECTION.search(failure.message)):
@@ -174,7 +174,7 @@ def _port(failure: _Failure) -> Finding | None:
     return failure.defect(how, fix, {failure.handler: {"port": ports[0]}})
 
 
-def _protocol(failure: _Failure) -> Finding | None:
+def _protocol(failure: _Failure) -> DetectedDefect | None:
     target = failure.probe.target
     if target is None:
         return None
@@ -191,7 +191,7 @@ def _protocol(failure: _Failure) -> Finding | None:
     return None
 
 
-def _http_on_other_protocol(failure: _Failure, *, port: int | str, scheme: str, fix: str) -> Finding | None:
+def _http_on_other_protocol(failure: _Failure, *, port: int | str, scheme: str, fix: str) -> DetectedDefect | None:
     """Check an HTTP probe against what the container's other probes and its port's name say about the port."""
     message = failure.message
     probes = _probes_on(port, failure.container)
@@ -221,7 +221,7 @@ def _as_tcp(failure: _Failure, port: int | str) -> dict[str, object]:
     return {failure.handler: None, "tcpSocket": {"port": port}}
 
 
-def _path(failure: _Failure) -> Finding | None:
+def _path(failure: _Failure) -> DetectedDefect | None:
     request = failure.probe.http_get
     status = _STATUS.search(failure.message)
     name = failure.failing.app.name
@@ -237,7 +237,7 @@ def _path(failure: _Failure) -> Finding | None:
     return failure.defect(how, fix, {"httpGet": {"path": other}} if other else None)
 
 
-def _by_symptom(failure: _Failure, cluster: Cluster) -> Finding | None:
+def _by_symptom(failure: _Failure, cluster: Cluster) -> DetectedDefect | None:
     """Explain a probe whose target looks right, from its timing, the kubelet's message and the container's errors."""
     running = failure.status.state.running
     uptime = cluster.now - ((running and running.started_at) or failure.failing.since)
@@ -254,13 +254,13 @@ def _by_symptom(failure: _Failure, cluster: Cluster) -> Finding | None:
     return replace(defect, is_symptom=bool(errors) or defect.certainty < CERTAIN, aspect=aspect)
 
 
-def _excessive_delay(failure: _Failure) -> Finding:
+def _excessive_delay(failure: _Failure) -> DetectedDefect:
     how = f"has an initial delay of {failure.probe.initial_delay_seconds} seconds, which has not passed yet"
     fix = f"Shorten initialDelaySeconds in the readiness probe of {failure.failing.app.name}."
     return failure.defect(how, fix, {"initialDelaySeconds": _SUGGESTED_READINESS_DELAY_SECONDS}, certainty=CERTAIN)
 
 
-def _too_early(failure: _Failure) -> Finding | None:
+def _too_early(failure: _Failure) -> DetectedDefect | None:
     """Report a probe that restarts the container before its server has opened its port."""
     if failure.name == "readiness" or failure.works_in_image or not _NO_CONNECTION.search(failure.message):
         return None
@@ -276,7 +276,7 @@ def _too_early(failure: _Failure) -> Finding | None:
     return failure.defect(how, fix, {"initialDelaySeconds": delay_seconds}, certainty=CERTAIN)
 
 
-def _too_slow(failure: _Failure) -> Finding | None:
+def _too_slow(failure: _Failure) -> DetectedDefect | None:
     if not _TIMED_OUT.search(failure.message) or _NO_CONNECTION.search(failure.message):
         return None
     timeout_seconds = failure.probe.timeout_seconds
@@ -285,7 +285,7 @@ def _too_slow(failure: _Failure) -> Finding | None:
     return failure.defect(how, fix, {"timeoutSeconds": _SUGGESTED_TIMEOUT_FACTOR * timeout_seconds}, certainty=PROBABLE)
 
 
-def _unhealthy(failure: _Failure, uptime: timedelta, *, has_errors: bool) -> Finding:
+def _unhealthy(failure: _Failure, uptime: timedelta, *, has_errors: bool) -> DetectedDefect:
     app = failure.failing.app
     may_be_starting = _NO_CONNECTION.search(failure.message) and uptime < _SLOW_START and not has_errors
     certainty = PROBABLE
@@ -296,7 +296,7 @@ def _unhealthy(failure: _Failure, uptime: timedelta, *, has_errors: bool) -> Fin
     return replace(defect, command=failure.logs_command)
 
 
-def _with_last_error(defect: Finding, failure: _Failure, line: str, cluster: Cluster) -> Finding:
+def _with_last_error(defect: DetectedDefect, failure: _Failure, line: str, cluster: Cluster) -> DetectedDefect:
     defect = replace(defect, what=f"{defect.what.removesuffix('.')}; its last error was {quote_fully(line)}.")
     defect = with_cause(defect, failure.failing, failure.container, line, cluster)
     fault = fault_of(line) or ("dependency_failure" if defect.unreachable else None)

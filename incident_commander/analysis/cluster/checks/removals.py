@@ -9,7 +9,7 @@ from ....domain.base import ServiceName
 from ....domain.cluster import Claim, DaemonSet, DisruptionBudget, Event, Namespace, Node, Object, Pod
 from ....domain.telemetry import LogRecord
 from ....domain.texts.wording import counted, duration, listed
-from ...defects.finding import CERTAIN, LATENT, POSSIBLE, Finding
+from ...defects.detected import CERTAIN, LATENT, POSSIBLE, DetectedDefect
 from ..apps import App
 from ..kubectl import on
 from ..output import is_error, quote_fully
@@ -32,7 +32,7 @@ class _Blocker(NamedTuple):
     fix: str
 
 
-def blocked_removal(cluster: Cluster) -> Iterator[Finding]:
+def blocked_removal(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find drains that a disruption budget or a pod blocks, and deletions that do not finish."""
     drains = [defect for node in cluster.nodes for defect in _drain(node, cluster)]
     yield from drains
@@ -45,7 +45,7 @@ def blocked_removal(cluster: Cluster) -> Iterator[Finding]:
             yield _deletion(deleted, began, cluster)
 
 
-def _drain(node: Node, cluster: Cluster) -> Iterator[Finding]:
+def _drain(node: Node, cluster: Cluster) -> Iterator[DetectedDefect]:
     if not (node.spec.unschedulable or is_leaving(node)):
         return
     since = _drain_start(node, cluster)
@@ -58,7 +58,7 @@ def _drain(node: Node, cluster: Cluster) -> Iterator[Finding]:
     # A node that is only cordoned still has its other pods.
     is_draining = since is not None and (is_leaving(node) or len(blockers) == len(remaining))
     for app, about, reason, fix in blockers:
-        yield Finding(
+        yield DetectedDefect(
             app=app,
             fault="bad_config",
             what=f"Node {node.name} cannot be drained, because {reason}.",
@@ -129,7 +129,7 @@ def _pods_using(deleted: Object, cluster: Cluster) -> list[Pod]:
     return [pod for pod in cluster.inside(Pod, deleted.namespace) if deleted.name in pod.spec.claims]
 
 
-def _deletion(deleted: Object, began: datetime, cluster: Cluster) -> Finding:
+def _deletion(deleted: Object, began: datetime, cluster: Cluster) -> DetectedDefect:
     what = f"{deleted.kind} {deleted.name} has been terminating for {duration((cluster.now - began).total_seconds())}"
     fix = "Repair the controller that has to finish the deletion. Removing a finalizer skips its clean-up."
     if finalizers := deleted.metadata.finalizers:
@@ -142,7 +142,7 @@ def _deletion(deleted: Object, began: datetime, cluster: Cluster) -> Finding:
     what += _controller_report(deleted, cluster)
     name = cluster.state.service(deleted)
     has_alert = not cluster.alerting.isdisjoint((name, deleted.name))
-    return Finding(
+    return DetectedDefect(
         app=None,
         fault="bad_config",
         what=what,

@@ -9,8 +9,8 @@ from datetime import datetime
 
 from ....domain.cluster import Container, ContainerStatus, Pod
 from ....domain.texts.wording import listed
+from ...defects.detected import CERTAIN, POSSIBLE, DetectedDefect, anything, of_pods
 from ...defects.explanation import Explanation
-from ...defects.finding import CERTAIN, POSSIBLE, Finding, anything, of_pods
 from ..contrast import healthy_pods, label_of
 from ..failing_pods import SETTLED, FailingPods, keeps_ending
 from ..kubectl import change, kubectl, on, patch_pods
@@ -33,7 +33,7 @@ _EXCEEDED_POD_LIMIT = re.compile(r"^(?!The node was low on).*exceed")
 _NOT_STARTED = ("CreateContainerConfigError", "CreateContainerError", "RunContainerError", "PostStartHookError")
 
 
-def container_cannot_run(cluster: Cluster) -> Iterator[Finding]:
+def container_cannot_run(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find containers that are OOM-killed, lack a Secret or ConfigMap, cannot start, or have a port conflict."""
     for failing in cluster.failing_pods:
         for check in (out_of_memory, _architecture, _configuration, _port_conflict):
@@ -41,7 +41,7 @@ def container_cannot_run(cluster: Cluster) -> Iterator[Finding]:
     yield from _evictions(cluster)
 
 
-def _architecture(failing: FailingPods, cluster: Cluster) -> Iterator[Finding]:
+def _architecture(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
     architecture = label_of(failing.pod, ARCHITECTURE, cluster)
     if not architecture:
         return
@@ -58,7 +58,9 @@ def _format_error(failing: FailingPods, container: Container, status: ContainerS
     return line_with(_NOT_EXECUTABLE, recent_output(failing, cluster, container.name))
 
 
-def _wrong_architecture(failing: FailingPods, image: str, architecture: str, error: str, cluster: Cluster) -> Finding:
+def _wrong_architecture(
+    failing: FailingPods, image: str, architecture: str, error: str, cluster: Cluster
+) -> DetectedDefect:
     app = failing.app
     healthy = (pod for pod in healthy_pods(app, cluster) if any(each.image == image for each in pod.spec.every))
     supported = sorted({label_of(pod, ARCHITECTURE, cluster) for pod in healthy} - {architecture, ""})
@@ -73,7 +75,7 @@ def _wrong_architecture(failing: FailingPods, image: str, architecture: str, err
     return of_pods(failing, fault="bad_config", what=what, fix=fix, command=command, aspect=anything)
 
 
-def _configuration(failing: FailingPods, cluster: Cluster) -> Iterator[Finding]:
+def _configuration(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
     app = failing.app
     if failing.is_creating and (missing := MISSING_SOURCE.search(failing.warning("FailedMount"))):
         yield _missing(failing, missing, cluster)
@@ -102,7 +104,7 @@ def _start_error(status: ContainerStatus) -> str:
     return ended.message if ended and never_ran else ""
 
 
-def _missing(failing: FailingPods, error: re.Match[str], cluster: Cluster) -> Finding:
+def _missing(failing: FailingPods, error: re.Match[str], cluster: Cluster) -> DetectedDefect:
     """Report the Secret or ConfigMap, or the key of one, that a match of `MISSING_SOURCE` is about."""
     app = failing.app
     kind = "Secret" if (error["kind"] or error["holder"] or error["mounted"]).lower() == "secret" else "ConfigMap"
@@ -143,7 +145,7 @@ def _missing_object(failing: FailingPods, kind: str, name: str) -> Explanation:
     )
 
 
-def _port_conflict(failing: FailingPods, cluster: Cluster) -> Iterator[Finding]:
+def _port_conflict(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
     app = failing.app
     for container, status in failing.containers:
         if not keeps_ending(status, cluster.now):
@@ -178,7 +180,7 @@ def _logged_conflict(container: Container, failing: FailingPods, cluster: Cluste
     return f"{holder} is already using its port ({quote_line(line)})"
 
 
-def _evictions(cluster: Cluster) -> Iterator[Finding]:
+def _evictions(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find pods that were evicted because they used too much disk space.
 
     Evictions caused by node pressure are reported as a defect of the node instead.
@@ -193,7 +195,7 @@ def _evictions(cluster: Cluster) -> Iterator[Finding]:
         what = f"Pods of {app.name} are evicted because they use too much ephemeral storage: {quote(evictions[-1][1])}."
         fix = f"Reduce what {app.name} writes to its local disk, or raise its ephemeral storage limit."
         certainty = CERTAIN if len(evictions) > 1 or app.ready_pods < app.desired_pods else POSSIBLE
-        yield Finding(
+        yield DetectedDefect(
             app=app,
             fault="disk_full",
             what=what,

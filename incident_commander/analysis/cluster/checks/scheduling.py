@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 from ....domain.cluster import DaemonSet, Node, Template, quantity, quantity_text
 from ....domain.texts.wording import counted, listed
-from ...defects.finding import LATENT, Aspect, Finding, of_pods
+from ...defects.detected import LATENT, Aspect, DetectedDefect, of_pods
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_pods
@@ -28,7 +28,7 @@ _SCHEDULING_GRACE_PERIOD = timedelta(seconds=30)
 """How long a pod may wait for a volume, a scheduling gate or the first reaction of a node autoscaler."""
 
 
-def unschedulable_pods(cluster: Cluster) -> Iterator[Finding]:
+def unschedulable_pods(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find pods that the scheduler has rejected, and the constraint that excluded the last remaining nodes."""
     placement = Placement(cluster)
     for failing in cluster.failing_pods:
@@ -41,7 +41,7 @@ def unschedulable_pods(cluster: Cluster) -> Iterator[Finding]:
             yield _rejected(failing, rejection.message.partition(" preemption:")[0], placement)
 
 
-def _rejected(failing: FailingPods, message: str, placement: Placement) -> Finding:
+def _rejected(failing: FailingPods, message: str, placement: Placement) -> DetectedDefect:
     """Explain a rejection, and add what the node autoscaler does about it."""
     cluster, pod = placement.cluster, failing.pod
     obstacle = None if pod.spec.scheduling_gates else placement.obstacle(pod)
@@ -71,7 +71,7 @@ def _is_placeholder(failing: FailingPods, cluster: Cluster) -> bool:
     return pod.spec.priority < 0 and ("pause" in pod.main.image or failing.app.service not in cluster.needed)
 
 
-def _by_obstacle(failing: FailingPods, obstacle: Obstacle, placement: Placement) -> Finding:
+def _by_obstacle(failing: FailingPods, obstacle: Obstacle, placement: Placement) -> DetectedDefect:
     """Explain an obstacle, together with the failed nodes or the volume that narrowed the choice before it."""
     defect = _explained(failing, obstacle, placement)
     if obstacle.failed:
@@ -83,7 +83,7 @@ def _by_obstacle(failing: FailingPods, obstacle: Obstacle, placement: Placement)
     return defect
 
 
-def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -> Finding:
+def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -> DetectedDefect:
     app = failing.app
     subject, nodes = obstacle.subject, obstacle.nodes
     edit = change(app, "edit")
@@ -129,7 +129,7 @@ def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -
             return _defect(failing, reason, fix, edit)
 
 
-def _unmatched_selector(failing: FailingPods, label: str, nodes: Sequence[Node], cluster: Cluster) -> Finding:
+def _unmatched_selector(failing: FailingPods, label: str, nodes: Sequence[Node], cluster: Cluster) -> DetectedDefect:
     app = failing.app
     key = label.partition("=")[0]
     values = sorted({node.metadata.labels[key] for node in nodes if key in node.metadata.labels})
@@ -144,7 +144,7 @@ def _unmatched_selector(failing: FailingPods, label: str, nodes: Sequence[Node],
     return _defect(failing, reason, fix, patch_pods(app, {"nodeSelector": {key: None}}))
 
 
-def _unmatched_affinity(failing: FailingPods, affinity: str, cluster: Cluster) -> Finding:
+def _unmatched_affinity(failing: FailingPods, affinity: str, cluster: Cluster) -> DetectedDefect:
     app = failing.app
     if _is_intended(failing, cluster):
         fix = f"Add a node with the labels that {app.name} requires, or correct its node affinity if it is wrong."
@@ -176,7 +176,7 @@ def _is_intended(failing: FailingPods, cluster: Cluster) -> bool:
     return previous.node_selector == current.node_selector and previous.affinity == current.affinity
 
 
-def _tainted(failing: FailingPods, nodes: Sequence[Node], cluster: Cluster) -> Finding:
+def _tainted(failing: FailingPods, nodes: Sequence[Node], cluster: Cluster) -> DetectedDefect:
     app = failing.app
     taints = {str(each): each for node in nodes for each in untolerated(node, failing.pod)}
     name = Counter(str(each) for node in nodes for each in untolerated(node, failing.pod)).most_common(1)[0][0]
@@ -204,7 +204,7 @@ def _tainted(failing: FailingPods, nodes: Sequence[Node], cluster: Cluster) -> F
     return replace(_defect(failing, reason, fix, command), shared=f"taint {name}", needs_node=is_of_platform(taint.key))
 
 
-def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], placement: Placement) -> Finding:
+def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], placement: Placement) -> DetectedDefect:
     app = failing.app
     if resource == "pods":
         reason = "every available node already runs its maximum number of pods"
@@ -242,7 +242,7 @@ def _failing_device_plugin(nodes: Sequence[Node], cluster: Cluster) -> App | Non
     return None
 
 
-def _as_reported(failing: FailingPods, message: str) -> Finding:
+def _as_reported(failing: FailingPods, message: str) -> DetectedDefect:
     """Report the scheduler's own reason when the collected cluster objects do not explain the rejection."""
     app = failing.app
     describe = on(failing.pod, "describe")
@@ -268,7 +268,7 @@ def _requirements(pods: Template) -> object:
 
 def _defect(
     failing: FailingPods, reason: str, fix: str, command: str, *, aspect: Aspect | None = _requirements
-) -> Finding:
+) -> DetectedDefect:
     what = f"The pods of {failing.app.name} cannot be scheduled, because {reason}."
     return of_pods(failing, fault="unschedulable", what=what, fix=fix, command=command, aspect=aspect)
 

@@ -8,7 +8,7 @@ from functools import cache
 from typing import NamedTuple
 
 from ....domain.cluster import Job, Pod, Service, Template, Workload
-from ...defects.finding import CERTAIN, LATENT, PROBABLE, Finding, anything
+from ...defects.detected import CERTAIN, LATENT, PROBABLE, DetectedDefect, anything
 from ..apps import App
 from ..failing_pods import SETTLED
 from ..kubectl import change, kubectl, on, patch
@@ -27,7 +27,7 @@ class _Listener(NamedTuple):
     logged_at: datetime
 
 
-def broken_service(cluster: Cluster) -> Iterator[Finding]:
+def broken_service(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find Services that select no pod or use the wrong port, and workloads that have no Service or no replicas."""
 
     @cache
@@ -49,12 +49,14 @@ def broken_service(cluster: Cluster) -> Iterator[Finding]:
     yield from unreachable_workloads(cluster)
 
 
-def misrouted(app: App | None, about: Service, *, what: str, fix: str, command: str, certainty: float) -> Finding:
-    """Return a finding about a misconfigured Service.
+def misrouted(
+    app: App | None, about: Service, *, what: str, fix: str, command: str, certainty: float
+) -> DetectedDefect:
+    """Return a defect about a misconfigured Service.
 
     The time of the Service's last change is known only if its metadata has `managedFields`.
     """
-    return Finding(
+    return DetectedDefect(
         app=app,
         fault="routing_misconfiguration",
         what=what,
@@ -68,7 +70,7 @@ def misrouted(app: App | None, about: Service, *, what: str, fix: str, command: 
     )
 
 
-def _wrong_selector(service: Service, names: Names, callers: list[App], cluster: Cluster) -> Finding | None:
+def _wrong_selector(service: Service, names: Names, callers: list[App], cluster: Cluster) -> DetectedDefect | None:
     if cluster.behind(service):
         return _selects_other_workload(service, cluster)
     if cluster.has_endpoints(service) or (service.owner and not callers):
@@ -81,7 +83,7 @@ def _wrong_selector(service: Service, names: Names, callers: list[App], cluster:
     return None
 
 
-def _selects_other_workload(service: Service, cluster: Cluster) -> Finding | None:
+def _selects_other_workload(service: Service, cluster: Cluster) -> DetectedDefect | None:
     """Report a Service that misses the workload of its own name, and selects ones that have their own Services."""
     app = cluster.apps_inside(service.namespace).get(service.name)
     if app is None or cluster.services_of(app) or not app.desired_pods:
@@ -108,7 +110,7 @@ def _label_mismatch(service: Service, app: App) -> str:
     )
 
 
-def _without_workload(service: Service, callers: list[App], cluster: Cluster) -> Finding:
+def _without_workload(service: Service, callers: list[App], cluster: Cluster) -> DetectedDefect:
     selector = _pairs(service.spec.selector)
     what = (
         f"Service {service.name} selects {selector}, but no pod or workload has these labels, so it has no endpoints."
@@ -134,7 +136,7 @@ def _meant_for(service: Service, names: Names, cluster: Cluster) -> App | None:
     return next((app for app in similar if not cluster.services_of(app)), None)
 
 
-def _reselect(service: Service, app: App, what: str, certainty: float) -> Finding:
+def _reselect(service: Service, app: App, what: str, certainty: float) -> DetectedDefect:
     labels = app.owner.spec.selector.match_labels if isinstance(app.owner, Workload) else app.template.metadata.labels
     command = patch(service, [{"op": "replace", "path": "/spec/selector", "value": labels}], "json")
     fix = f"Change the selector of Service {service.name} to {_pairs(labels)}."
@@ -142,7 +144,7 @@ def _reselect(service: Service, app: App, what: str, certainty: float) -> Findin
     return replace(defect, since=max(defect.since, app.rolled_out), aspect=lambda pods: pods.metadata.labels)
 
 
-def _wrong_port(service: Service, cluster: Cluster) -> Finding | None:
+def _wrong_port(service: Service, cluster: Cluster) -> DetectedDefect | None:
     """Report the most certain of the Service's ports that match none of the workloads behind it."""
     apps = [app for app in cluster.behind(service) if app.desired_pods]
     if not apps:
@@ -155,7 +157,7 @@ def _wrong_port(service: Service, cluster: Cluster) -> Finding | None:
     return max(defects, key=lambda defect: defect.certainty, default=None)
 
 
-def _port_defect(service: Service, index: int, mismatch: PortMismatch, app: App) -> Finding:
+def _port_defect(service: Service, index: int, mismatch: PortMismatch, app: App) -> DetectedDefect:
     fix = f"Change the {mismatch.field} of port {mismatch.port.port} in Service {service.name} to {mismatch.value}."
     # The callers of a headless Service connect to its pods directly.
     is_bypassed = service.spec.cluster_ip == "None" and target_number(mismatch.port, app) is not None
@@ -166,7 +168,7 @@ def _port_defect(service: Service, index: int, mismatch: PortMismatch, app: App)
     return replace(defect, since=max(defect.since, app.rolled_out), aspect=_container_ports)
 
 
-def _only_local(service: Service, callers: list[App], cluster: Cluster) -> Finding | None:
+def _only_local(service: Service, callers: list[App], cluster: Cluster) -> DetectedDefect | None:
     """Report a Service with node-local routing if a caller runs on a node that has none of the Service's pods."""
     if service.spec.internal_traffic_policy != "Local":
         return None
@@ -187,7 +189,7 @@ def _only_local(service: Service, callers: list[App], cluster: Cluster) -> Findi
     return None
 
 
-def _on_loopback(service: Service, callers: list[App], cluster: Cluster) -> Finding | None:
+def _on_loopback(service: Service, callers: list[App], cluster: Cluster) -> DetectedDefect | None:
     """Report a server if its logs show that it listens only on 127.0.0.1 and its callers' connections are refused."""
     lines = (record.message for caller in callers for record in cluster.output(caller, cluster.now - SETTLED))
     if not any(service.name in line and "refused" in line.lower() for line in lines):
@@ -201,7 +203,7 @@ def _on_loopback(service: Service, callers: list[App], cluster: Cluster) -> Find
                 f"{app.name} listens on 127.0.0.1:{listeners[0].port} only, so Service {service.name} cannot reach it."
             )
             fix = f"Make {app.name} bind to 0.0.0.0 instead of localhost."
-            return Finding(
+            return DetectedDefect(
                 app=app,
                 fault="routing_misconfiguration",
                 what=what,

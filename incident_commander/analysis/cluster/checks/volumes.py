@@ -6,8 +6,8 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from ....domain.cluster import Container, PodSpec, Template
+from ...defects.detected import PROBABLE, DetectedDefect, of_pods
 from ...defects.explanation import Explanation
-from ...defects.finding import PROBABLE, Finding, of_pods
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_pods
@@ -25,7 +25,7 @@ _FILES = re.compile(r"file|dir|open|writ|sav", re.IGNORECASE)
 _DENIED = re.compile(r"permission denied|read-only file system|operation not permitted|\bEACCES\b|\bEROFS\b", re.I)
 
 
-def unusable_volume(cluster: Cluster) -> Iterator[Finding]:
+def unusable_volume(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find pods that are waiting for a volume, or that fail because they cannot write to it."""
     for failing in cluster.failing_pods:
         if not failing.pod.spec.node_name:
@@ -40,13 +40,13 @@ def unusable_volume(cluster: Cluster) -> Iterator[Finding]:
             yield from _denied_while_ready(app, cluster)
 
 
-def _unusable_claims(failing: FailingPods, cluster: Cluster) -> Iterator[Finding]:
+def _unusable_claims(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
     for name in failing.pod.spec.claims:
         if defect := unusable_claim(failing, name, cluster):
             yield defect
 
 
-def _mount(failing: FailingPods, cluster: Cluster) -> Iterator[Finding]:
+def _mount(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
     app = failing.app
     message = failing.warning("FailedAttachVolume") or failing.warning("FailedMount", "FailedMapVolume")
     if not message or MISSING_SOURCE.search(message) or cluster.now - failing.since < _MOUNT_GRACE_PERIOD:
@@ -64,7 +64,7 @@ def _mount(failing: FailingPods, cluster: Cluster) -> Iterator[Finding]:
     yield of_pods(failing, fault="volume_failure", what=what, fix=fix, command=command, aspect=volumes_of)
 
 
-def _denied_while_failing(failing: FailingPods, cluster: Cluster) -> Iterator[Finding]:
+def _denied_while_failing(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
     states = (state for status in failing.pod.statuses for state in (status.state.waiting, status.ended) if state)
     message = next((state.message for state in states if _DENIED.search(state.message)), "")
     line = message or line_with(_DENIED, recent_output(failing, cluster))
@@ -76,7 +76,7 @@ def _denied_while_failing(failing: FailingPods, cluster: Cluster) -> Iterator[Fi
         yield replace(defect, explains=(failing,))
 
 
-def _denied_while_ready(app: App, cluster: Cluster) -> Iterator[Finding]:
+def _denied_while_ready(app: App, cluster: Cluster) -> Iterator[DetectedDefect]:
     denials = [
         record for record in cluster.output(app, cluster.now - _MAX_DENIAL_AGE) if _DENIED.search(record.message)
     ]
@@ -90,7 +90,7 @@ def _denied_while_ready(app: App, cluster: Cluster) -> Iterator[Finding]:
 
 def _permissions(
     app: App, spec: PodSpec, containers: Sequence[Container], *, line: str, since: datetime
-) -> Finding | None:
+) -> DetectedDefect | None:
     """Report the volume mount that caused a permission error.
 
     The mount is taken from the log line. If the line mentions no mount, the mount of a persistent volume is reported.
@@ -107,7 +107,7 @@ def _permissions(
             reason, fix, command = _wrong_owner(app, spec, container, mount.name)
         subject = "The container" if container.name == app.name else f"The container {container.name}"
         what = f"{subject} of {app.name} cannot use the volume mounted at {mount.mount_path}, because {reason}"
-        return Finding(
+        return DetectedDefect(
             app=app,
             fault="volume_failure",
             what=f"{what}: {quote_line(line)}.",

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from ....domain.cluster import Autoscaler, Custom, Ingress, Service, Workload
-from ...defects.finding import CERTAIN, LATENT, POSSIBLE, PROBABLE, Finding
+from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect
 from ..apps import App
 from ..kubectl import on
 from ..quotas import full_quota, usage
@@ -14,7 +14,7 @@ _SCALES = re.compile(r"Scaled|Rollout|Canary")
 """Matches the kinds of custom resource that keep the workload that they refer to at zero replicas on purpose."""
 
 
-def unreachable_workloads(cluster: Cluster) -> Iterator[Finding]:
+def unreachable_workloads(cluster: Cluster) -> Iterator[DetectedDefect]:
     """Find workloads that receive no requests, because they have no replicas or no Service."""
     for app in cluster.apps:
         workload = app.owner
@@ -52,7 +52,7 @@ def _is_still_served(app: App, cluster: Cluster) -> bool:
     return bool(services) and all(any(other.desired_pods for other in cluster.behind(each)) for each in services)
 
 
-def _scaled_to_zero(app: App, workload: Workload, cluster: Cluster) -> Finding:
+def _scaled_to_zero(app: App, workload: Workload, cluster: Cluster) -> DetectedDefect:
     services = cluster.services_of(app)
     scaled_at = [
         event.last for event in cluster.events(workload) if event.reason in ("ScalingReplicaSet", "SuccessfulDelete")
@@ -66,7 +66,7 @@ def _scaled_to_zero(app: App, workload: Workload, cluster: Cluster) -> Finding:
     else:
         certainty = LATENT
     since = max(scaled_at, default=workload.written)
-    return Finding(
+    return DetectedDefect(
         app=app,
         fault="service_down",
         what=what,
@@ -79,7 +79,7 @@ def _scaled_to_zero(app: App, workload: Workload, cluster: Cluster) -> Finding:
     )
 
 
-def _refused_service(app: App, cluster: Cluster) -> Iterator[Finding]:
+def _refused_service(app: App, cluster: Cluster) -> Iterator[DetectedDefect]:
     """Report a workload that serves a port but has no Service while the namespace's Service quota is exhausted."""
     full = full_quota(cluster, app.namespace, "services", "services.nodeports", "services.loadbalancers")
     if not full or not app.template.main.ports:
@@ -96,7 +96,7 @@ def _refused_service(app: App, cluster: Cluster) -> Iterator[Finding]:
     quota = full.quota
     what = f"{app.name} has no {missing}, and none can be created: {usage(*full)}."
     fix = f"Raise the limit on {full.resource} in ResourceQuota {quota.name}, and then create the Service again."
-    yield Finding(
+    yield DetectedDefect(
         app=app,
         fault="quota_exhaustion",
         what=what,

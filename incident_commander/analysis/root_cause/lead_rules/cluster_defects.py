@@ -11,110 +11,173 @@ from ....domain.telemetry import Signal
 from ....domain.texts.wording import counted, listed
 from ...account.checks import CHECKS as ACCOUNT_CHECKS
 from ...clues import Clue, Lead
-from ...cluster.checks import CHECKS
-from ...cluster.defects import Cause
-from ...defects.finding import LATENT, PROBABLE, PROVEN
+from ...cluster.checks import CHECKS as CLUSTER_CHECKS
+from ...defects.detected import PROBABLE, PROVEN, DetectedDefect
 from ..reading import IncidentReading
 from ..registry import FOR_ALL_AGENTS, LEAD_RULES, LeadRule
 
-_EARLIER, _OLD = timedelta(hours=1), timedelta(hours=6)
-"""The limits on how long before the alert a defect may have begun.
-
-A defect that is older than `_EARLIER` is a weaker explanation. A defect that is older than `_OLD` does not count.
-"""
-_READ_WITHIN = timedelta(minutes=2)
+_MAX_RECENT_AGE = timedelta(hours=1)
+"""A defect that began longer than this before the alert is a weaker explanation, because it did not alert sooner."""
+_MAX_AGE = timedelta(hours=6)
+"""A defect that began longer than this before the alert does not count, unless the alert is about its pods."""
+_MAX_READ_DELAY = timedelta(minutes=2)
 """The maximum expected delay between the end of the observed window and the reading of the cluster's state.
 
 A defect that began after this delay is treated as a separate problem.
 """
-_DOUBTFUL = 0.75
+_DOUBT_FACTOR = 0.75
 """The factor applied to a defect's strength once for each reason to doubt that the defect explains the alert."""
-_ELSEWHERE = 0.3
+_ELSEWHERE_FACTOR = 0.3
 """The factor that reduces the strength of a defect in a namespace that is unrelated to the alerting services."""
-_CLEAR = 0.5
-_DETAIL = 0.08
-"""The strength of a clue that describes the effect of a defect."""
-_ABOUT_PODS = re.compile(r"kube|pod|replica|container|rollout|deployment", re.IGNORECASE)
-_NAMED = 4
-_MOST_LEADS = 10
+_CLEAR_STRENGTH = 0.5
+"""A defect above this strength clearly explains the alerts. A probable defect exceeds it if nothing is in doubt."""
+_DETAIL_STRENGTH = 0.08
+"""The strength of a clue that describes the effect of a defect. It is small, because it is not new evidence."""
+_SPREAD_STRENGTH = _DETAIL_STRENGTH / 2
+"""The strength of the clue that lists other affected services, which says less about the alert."""
+_POD_STATUS_STRENGTH = _DETAIL_STRENGTH / 4
+"""The strength of the clue that quotes a pod's status, which only repeats the defect in other words."""
+_MAX_LISTED = 4
+"""The maximum number of signs, and of affected services, that the clues of one defect list."""
+_MAX_LEADS = 10
 """The maximum number of defects from one check that are considered as causes."""
+_ABOUT_PODS = re.compile(r"kube|pod|replica|container|rollout|deployment", re.IGNORECASE)
 
 
 def _rule_of(check: str) -> LeadRule:
     def rule(reading: IncidentReading) -> Iterator[Lead]:
-        found = [(_strength(cause, reading), cause) for cause in reading.defects if cause.defect.check == check]
+        defects = [defect for defect in reading.defects if defect.check == check]
         # Once a defect clearly explains the alerts, one without a known connection to them is another problem.
-        if found and any(each.explains_alert and _strength(each, reading) > _CLEAR for each in reading.defects):
-            found = [(strength, cause) for strength, cause in found if cause.explains_alert]
-        for strength, cause in sorted(found, key=lambda each: -each[0])[:_MOST_LEADS]:
-            if strength:
-                defect, onset = cause.defect, _onset(cause, reading)
-                is_guess = cause.explains_alert is False or (
-                    bool(defect.account) and cause.finding.certainty < PROBABLE
-                )
-                effects = () if is_guess else _effects(cause, reading)
-                clues = (Clue("account" if defect.account else "cluster", defect.what, strength, onset), *effects)
-                yield Lead(defect.service, defect.fault, onset, clues, strength, defect=defect, is_guess=is_guess)
+        if defects and _is_clearly_explained(reading):
+            defects = [defect for defect in defects if defect.explains_alert]
+        strengths = {defect: _strength(defect, reading) for defect in defects}
+        for defect in sorted(defects, key=lambda each: -strengths[each])[:_MAX_LEADS]:
+            if strengths[defect]:
+                yield _lead(defect, strengths[defect], reading)
 
     return rule
 
 
-for _check in (*CHECKS, *ACCOUNT_CHECKS):
+for _check in (*CLUSTER_CHECKS, *ACCOUNT_CHECKS):
     LEAD_RULES[_check.__name__] = _rule_of(_check.__name__)
     FOR_ALL_AGENTS.add(_check.__name__)
 
 
-def _strength(cause: Cause, reading: IncidentReading) -> float:
+def _is_clearly_explained(reading: IncidentReading) -> bool:
+    return any(defect.explains_alert and _strength(defect, reading) > _CLEAR_STRENGTH for defect in reading.defects)
+
+
+def _lead(defect: DetectedDefect, strength: float, reading: IncidentReading) -> Lead:
+    onset = _onset(defect, reading)
+    is_guess = defect.explains_alert is False or (bool(defect.account) and defect.certainty < PROBABLE)
+    effects = () if is_guess else _effects(defect, reading)
+    clues = (Clue(_signal(defect), defect.what, strength, onset), *effects)
+    return Lead(defect.service, defect.fault, onset, clues, strength, defect=defect.stored, is_guess=is_guess)
+
+
+def _strength(defect: DetectedDefect, reading: IncidentReading) -> float:
     """Return how well a defect explains the alerts, in [0, 1].
 
     A defect that scores 0 is reported only as a side note.
     """
-    finding, app = cause.finding, cause.finding.app
-    age = reading.telemetry.onset_hint - finding.since
-    has_alert = not cause.affected.isdisjoint(reading.alerted) or finding.service in reading.alerted
-    is_down = app is not None and not app.ready_pods
+    began_later = defect.is_dated and defect.since > reading.telemetry.window.end + _MAX_READ_DELAY
+    if defect.is_latent or began_later:
+        return 0.0
+    age = reading.telemetry.onset_hint - defect.since
     # An alert about the pods themselves is explained by their defect, however old it is.
-    is_subject = has_alert and (is_down or any(_ABOUT_PODS.search(each.name) for each in reading.telemetry.alerts))
-    if finding.is_dated and finding.since > reading.telemetry.window.end + _READ_WITHIN:
+    is_subject = _is_subject_of_alert(defect, reading)
+    if not is_subject and _is_too_old(defect, age):
         return 0.0
-    if finding.certainty <= LATENT or (age > _OLD and finding.is_dated and not is_subject):
-        return 0.0
-    if age > _EARLIER and cause.explains_alert is not True and not is_subject:
-        return 0.0
-    is_shown = not finding.is_dated and finding.certainty >= PROVEN
-    doubts = (age > _EARLIER and not is_shown, cause.is_covered and not is_subject, cause.explains_alert is False)
-    return finding.certainty**2 * (_ELSEWHERE if cause.is_elsewhere else 1.0) * _DOUBTFUL ** sum(doubts)
+    is_proven_now = not defect.is_dated and defect.certainty >= PROVEN
+    doubts = [
+        age > _MAX_RECENT_AGE and not is_proven_now,
+        defect.is_covered and not is_subject,
+        defect.explains_alert is False,
+    ]
+    place_factor = _ELSEWHERE_FACTOR if defect.is_elsewhere else 1.0
+    return defect.certainty**2 * place_factor * _DOUBT_FACTOR ** doubts.count(True)
 
 
-def _onset(cause: Cause, reading: IncidentReading) -> float:
+def _is_subject_of_alert(defect: DetectedDefect, reading: IncidentReading) -> bool:
+    if defect.affected.isdisjoint(reading.alerted) and defect.service not in reading.alerted:
+        return False
+    is_down = defect.app is not None and not defect.app.ready_pods
+    return is_down or any(_ABOUT_PODS.search(alert.name) for alert in reading.telemetry.alerts)
+
+
+def _is_too_old(defect: DetectedDefect, age: timedelta) -> bool:
+    if not defect.explains_alert:
+        return age > _MAX_RECENT_AGE
+    return defect.is_dated and age > _MAX_AGE
+
+
+def _onset(defect: DetectedDefect, reading: IncidentReading) -> float:
     """Return when the defect began or, if that is unknown, when the problem began."""
-    since = cause.finding.since.timestamp()
-    return since if cause.finding.is_dated else max(since, reading.since)
+    since = defect.since.timestamp()
+    return since if defect.is_dated else max(since, reading.since)
 
 
-def _effects(cause: Cause, reading: IncidentReading) -> Iterator[Clue]:
-    service, app = cause.defect.service, cause.finding.app
-    signal: Signal = "account" if cause.defect.account else "cluster"
-    yield from cause.finding.signs[:_NAMED]
+def _signal(defect: DetectedDefect) -> Signal:
+    return "account" if defect.account else "cluster"
+
+
+def _effects(defect: DetectedDefect, reading: IncidentReading) -> Iterator[Clue]:
+    yield from defect.signs[:_MAX_LISTED]
+    yield from _missing_replicas(defect)
+    yield from _pod_status(defect)
+    yield from _rollout(defect, reading)
+    yield from _other_services(defect, reading)
+    yield from _link_to_alert(defect, reading)
+
+
+def _missing_replicas(defect: DetectedDefect) -> Iterator[Clue]:
+    app = defect.app
     if app is not None and app.ready_pods < app.desired_pods:
-        wanted, ready = app.counts
-        yield Clue("cluster", f"{app.name} has {ready} of {counted(wanted, 'replica')} ready.", _DETAIL)
-    for pod in [each.pod for each in cause.finding.explains if each.app is app][:1]:
-        # People know these words from kubectl, and search for them.
-        states = (state for each in pod.statuses if not each.ready for state in (each.state.waiting, each.ended))
-        if reasons := [*dict.fromkeys(state.reason for state in states if state and state.reason)]:
-            yield Clue("cluster", f"The status of pod {pod.name} shows {listed(reasons)}.", _DETAIL / 4)
-    if (rollout := cause.defect.rollout) and not cause.defect.account:
-        change = next((each for each in reading.telemetry.changes if each.reference == rollout), None)
-        what = f"The rollout {rollout} introduced the defect" + (f" ({change.summary})." if change else ".")
-        yield Clue("changes", what, _DETAIL, change.at.timestamp() if change else None)
-    if others := sorted(cause.affected - {service} - reading.alerted):
-        more = [counted(len(others) - _NAMED, "other service")] if len(others) > _NAMED else []
-        yield Clue(signal, f"The defect also affects {listed([*others[:_NAMED], *more])}.", _DETAIL / 2)
-    callers = {name for each in cause.affected for name in reading.graph.dependents(each)}
-    if alerting := cause.affected & reading.alerted:
-        yield Clue("alerts", f"The defect affects {min(alerting)}, which has an alert.", _DETAIL)
-    elif alerting := reading.alerted & callers:
-        needed = cause.affected.intersection(reading.graph.dependencies(min(alerting)))
-        through = service if service in needed else min(needed)
-        yield Clue("topology", f"The alert is for {min(alerting)}, which depends on {through}.", _DETAIL)
+        yield Clue(
+            "cluster",
+            f"{app.name} has {app.ready_pods} of {counted(app.desired_pods, 'replica')} ready.",
+            _DETAIL_STRENGTH,
+        )
+
+
+def _pod_status(defect: DetectedDefect) -> Iterator[Clue]:
+    """Quote reasons such as CrashLoopBackOff. People know these words from kubectl, and search for them."""
+    pod = next((failing.pod for failing in defect.explains if failing.app is defect.app), None)
+    if pod is None:
+        return
+    unready = (status for status in pod.statuses if not status.ready)
+    states = (state for status in unready for state in (status.state.waiting, status.ended))
+    if reasons := list(dict.fromkeys(state.reason for state in states if state and state.reason)):
+        yield Clue("cluster", f"The status of pod {pod.name} shows {listed(reasons)}.", _POD_STATUS_STRENGTH)
+
+
+def _rollout(defect: DetectedDefect, reading: IncidentReading) -> Iterator[Clue]:
+    if not defect.rollout or defect.account:
+        return
+    what = f"The rollout {defect.rollout} introduced the defect"
+    if change := next((each for each in reading.telemetry.changes if each.reference == defect.rollout), None):
+        yield Clue("changes", f"{what} ({change.summary}).", _DETAIL_STRENGTH, change.at.timestamp())
+    else:
+        yield Clue("changes", f"{what}.", _DETAIL_STRENGTH)
+
+
+def _other_services(defect: DetectedDefect, reading: IncidentReading) -> Iterator[Clue]:
+    others = sorted(defect.affected - {defect.service} - reading.alerted)
+    if not others:
+        return
+    names: list[str] = list(others[:_MAX_LISTED])
+    if len(others) > _MAX_LISTED:
+        names.append(counted(len(others) - _MAX_LISTED, "other service"))
+    yield Clue(_signal(defect), f"The defect also affects {listed(names)}.", _SPREAD_STRENGTH)
+
+
+def _link_to_alert(defect: DetectedDefect, reading: IncidentReading) -> Iterator[Clue]:
+    if alerting := defect.affected & reading.alerted:
+        yield Clue("alerts", f"The defect affects {min(alerting)}, which has an alert.", _DETAIL_STRENGTH)
+        return
+    callers = {caller for service in defect.affected for caller in reading.graph.dependents(service)}
+    if alerting := reading.alerted & callers:
+        caller = min(alerting)
+        dependencies = defect.affected.intersection(reading.graph.dependencies(caller))
+        dependency = defect.service if defect.service in dependencies else min(dependencies)
+        yield Clue("topology", f"The alert is for {caller}, which depends on {dependency}.", _DETAIL_STRENGTH)

@@ -47,5 +47,5 @@ def suspected_releases(reading: IncidentReading) -> list[JudgedRelease]:
     suspected = [release for release in reading.releases if release.certainty]
     if not suspected:
         return []  # Returning early avoids the costly search for defects.
-    with_rollout_defect = {cause.defect.service for cause in reading.defects if cause.defect.rollout}
+    with_rollout_defect = {defect.service for defect in reading.defects if defect.rollout}
     return [release for release in suspected if release.service not in with_rollout_defect]

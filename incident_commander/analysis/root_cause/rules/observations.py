@@ -6,7 +6,7 @@ from ....domain.base import ServiceName
 from ....domain.findings import FaultKind
 from ....domain.telemetry import LAST_WORDS
 from ...clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
-from ...defects.finding import PROBABLE
+from ...defects.detected import PROBABLE
 from ...meaning.observation_kinds import observation_kind
 from ...observations import Observation
 from ...words import quoted
@@ -156,7 +156,7 @@ def _is_symptom(observation: Observation) -> bool:
 
 
 def _has_probable_defect(reading: IncidentReading) -> bool:
-    return any(each.explains_alert is not False and each.finding.certainty >= PROBABLE for each in reading.defects)
+    return any(each.explains_alert is not False and each.certainty >= PROBABLE for each in reading.defects)
 
 
 def _status_pages(observation: Observation, reading: IncidentReading) -> Iterator[Clue]:

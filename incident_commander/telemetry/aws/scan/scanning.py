@@ -12,7 +12,7 @@ import numpy as np
 
 from ....analysis.account.defects import causes_in
 from ....analysis.account.view import Account
-from ....analysis.cluster.defects import lasting
+from ....analysis.defects.lasting import lasting
 from ....aws import AwsError, BadAnswer, Pascal, Rejected
 from ....domain.base import JsonObject, ServiceName
 from ....domain.findings import Defect
@@ -72,7 +72,7 @@ class AwsScan:
         causes = await asyncio.to_thread(causes_in, Account(state))
         # The other services keep the defects from their own page, because their metrics were not read.
         others = {name for page in all_services for name in page}.difference(services)
-        defects = lasting((each for each in causes if each.defect.service in services), state.at)
+        defects = lasting((each for each in causes if each.service in services), state.at)
         self._defects = defects = (*defects, *(each for each in self._defects if each.service in others))
         following = str(step + 1) if step + 1 < max(len(all_requests), len(all_services)) else ""
         return Capacities(tuple(found), defects, following, len(requests) + calls, (*dict.fromkeys(gaps + missing),))

@@ -1,18 +1,23 @@
-"""Defines the findings that the checks of Kubernetes clusters and AWS accounts return."""
+"""Defines the defect that the checks of Kubernetes clusters and AWS accounts return."""
 
-from collections.abc import Callable, Iterable
+from __future__ import annotations
+
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import cached_property
+from typing import TYPE_CHECKING
 
 from ...domain.account import Resource
 from ...domain.base import ServiceName
 from ...domain.cluster import Object, Template
-from ...domain.findings import Cure, FaultKind
+from ...domain.findings import Cure, Defect, FaultKind
 from ...domain.telemetry import Change
 from ..clues import Clue
-from ..cluster.apps import App
-from ..cluster.failing_pods import FailingPods
-from ..cluster.view import Cluster
+
+if TYPE_CHECKING:  # the cluster package imports this module
+    from ..cluster.apps import App
+    from ..cluster.failing_pods import FailingPods
 
 # The levels of certainty that a defect has an impact. They are set by hand, and are not probabilities.
 PROVEN = 1.0
@@ -25,6 +30,9 @@ POSSIBLE = 0.6
 """The state may be temporary or intended."""
 LATENT = 0.3
 """Nothing is known to fail because of the defect."""
+
+MAX_LISTED_SERVICES = 50
+"""The maximum number of affected services in a stored defect, which limits its size when a whole cluster fails."""
 
 Aspect = Callable[[Template], object]
 """A function that extracts the part of a pod template that a defect depends on."""
@@ -40,23 +48,26 @@ def anything(template: Template) -> object:
 
 
 @dataclass(frozen=True, eq=False)
-class Finding:
-    """A single defect, as reported by a check. See also `Defect`.
+class DetectedDefect:
+    """A defect that a check has detected in a cluster or an AWS account.
+
+    A check sets the fields up to `made_at`. The `causes_in` functions merge the defects that have one cause, and set
+    the fields after it. `stored` returns the part that is saved with a diagnosis and shown to people.
 
     Attributes:
         app: The workload that has the defect, or None if the defect is attributed to `name`.
         about: The object to correct, or None if the workload itself must be corrected.
         is_dated: Whether `since` is the time at which the defect began. If false, the defect may have begun at any time
             after `since`.
-        explains: The failing pods that the defect explains. Findings from later checks about these pods are ignored.
+        explains: The failing pods that the defect explains. Defects from later checks about these pods are ignored.
         aspect: The relevant part of the pod template. If a rollout changed this part, a rollback fixes the defect.
-        shared: A key that groups findings with the same cause, such as a quota or a node.
-        is_symptom: Whether a defect in one of the workload's dependencies could explain this finding.
+        shared: A key that groups defects with the same cause, such as a quota or a node.
+        is_symptom: Whether a defect in one of the workload's dependencies could explain this one.
         victims: Other services that fail because of the defect.
         is_global: Whether any service in the cluster may fail because of the defect.
         resource: The AWS resource to correct.
         change: The change in an AWS account that introduced the defect.
-        rollout: The reference of the release in an AWS account whose rollback removes the defect.
+        rollout: The reference of the release whose rollback removes the defect.
         signs: The observations that show its impact.
         lacks: The kind, namespace and name of the objects that are missing, which an operator may have to create.
         needs_node: Whether a new node would let the pods run.
@@ -64,6 +75,13 @@ class Finding:
         unreachable: The address that the pods cannot reach.
         quotes: The kind, namespace and name of the custom resources whose failures `what` quotes.
         made_at: When someone stopped or isolated something in a cluster, perhaps to contain an incident.
+        check: The name of the check that detected the defect.
+        cluster: The name of the cluster, for a defect in a cluster.
+        account: The account and region, for a defect in an AWS account.
+        affected: All services that fail because of the defect, including those of the defects merged into it.
+        explains_alert: Whether an alerting service or one of its dependencies is affected. It is None if the
+            dependencies of the alerting services are unknown.
+        is_elsewhere: Whether the defect is unrelated to the alerting services and is also in a different namespace.
     """
 
     app: App | None
@@ -94,14 +112,63 @@ class Finding:
     quotes: tuple[tuple[str, str, str], ...] = ()
     made_at: datetime | None = None
 
+    check: str = ""
+    cluster: str = ""
+    account: str = ""
+    affected: frozenset[ServiceName] = frozenset()
+    explains_alert: bool | None = None
+    is_elsewhere: bool = False
+
     @property
     def service(self) -> ServiceName:
-        """The service, node or component that the finding is attributed to."""
+        """The service, node or component that the defect is attributed to."""
         return self.app.service if self.app else ServiceName(self.name)
 
+    @property
+    def subject(self) -> str:
+        """The object or resource to correct, such as `Deployment shop/cart`."""
+        if self.resource:
+            return self.resource.label
+        about = self.about or (self.app.owner if self.app else None)
+        return f"{about.kind} {about.path}" if about else self.name
 
-def side_note_on_response(defect: Finding, inspection: str) -> Finding:
-    """Return a finding as a side note that nothing offers to undo, because it came after the first symptoms.
+    @property
+    def is_latent(self) -> bool:
+        """Whether nothing is known to fail because of the defect, so that it is only a side note."""
+        return self.certainty <= LATENT
+
+    @property
+    def is_covered(self) -> bool:
+        """Whether the workload still has its desired number of ready pods, and only additional pods are failing."""
+        if self.app is None or len(self.affected) != 1:
+            return False
+        has_only_unready_pods = bool(self.explains) and not any(failing.pod.ready for failing in self.explains)
+        is_about_new_pods = self.check == "refused_pods" or has_only_unready_pods
+        return is_about_new_pods and self.app.ready_pods >= self.app.desired_pods > 0
+
+    @cached_property
+    def stored(self) -> Defect:
+        """The defect as it is stored and returned by the API. It is the same object on each access."""
+        return Defect(
+            service=self.service,
+            fault=self.fault,
+            check=self.check,
+            cluster=self.cluster,
+            account=self.account,
+            object=self.subject,
+            what=self.what,
+            fix=self.fix,
+            command=self.command,
+            since=self.since,
+            affected=tuple(sorted(self.affected)[:MAX_LISTED_SERVICES]),
+            rollout=self.rollout,
+            change=self.change.reference if self.change else "",
+            cures=self.cures,
+        )
+
+
+def side_note_on_response(defect: DetectedDefect, inspection: str) -> DetectedDefect:
+    """Return a defect as a side note that nothing offers to undo, because it came after the first symptoms.
 
     Args:
         inspection: A command that shows the changed object and changes nothing.
@@ -129,9 +196,9 @@ def of_pods(
     about: Object | None = None,
     shared: str = "",
     is_symptom: bool = False,
-) -> Finding:
-    """Return a finding that explains a group of failing pods."""
-    return Finding(
+) -> DetectedDefect:
+    """Return a defect that explains a group of failing pods."""
+    return DetectedDefect(
         app=failing.app,
         fault=fault,
         what=what,
@@ -145,6 +212,3 @@ def of_pods(
         shared=shared,
         is_symptom=is_symptom,
     )
-
-
-Check = Callable[[Cluster], Iterable[Finding]]
