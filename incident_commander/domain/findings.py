@@ -129,6 +129,8 @@ class Defect(Value):
         account: The AWS account and region. It is empty for a defect in a cluster.
         object: The object that has to be corrected, written as `Kind namespace/name` or as the type and name of an AWS
             resource.
+        title: A clause of at most 12 words that names the service or resource and says what is wrong. It is empty in
+            defects that earlier versions stored.
         what: A one-sentence description of the defect.
         fix: A one-sentence description of what a person should do.
         command: A shell command that applies the fix or shows the information needed for it. It is never run
@@ -145,6 +147,7 @@ class Defect(Value):
     check: str
     cluster: str = ""
     object: str
+    title: str = Field(default="", exclude_if=lambda title: not title)
     what: str
     fix: str
     command: str = ""
