@@ -7,89 +7,108 @@ from ..analysis.call_graph import call_graph
 from ..domain.findings import Cure, Defect
 from ..domain.texts.wording import listed, setting_value
 from .case import Case
-from .cures import DOUBTFUL, OLD, PLAUSIBLE, SHOWN, defects_seen, resource_of, target_of
+from .cures import DOUBTFUL, MAX_DEFECT_AGE, PLAUSIBLE, SHOWN, defects_seen, resource_of, target_of
+from .preference import Rating
 
-_LATE = timedelta(minutes=10)
+_MAX_CHANGE_DELAY = timedelta(minutes=10)
 """A change that was made more than this long after an incident began did not cause the incident."""
-_MULTIPLIED = {"ecs_service": "desiredCount", "lambda_function": "ReservedConcurrentExecutions"}
+_SCALED_SETTINGS = {"ecs_service": "desiredCount", "lambda_function": "ReservedConcurrentExecutions"}
 """The setting that scaling out multiplies, for each kind of resource."""
 
 
-def is_still_failing(defect: Defect, cure: Cure, case: Case) -> tuple[float, str]:
+def is_still_failing(defect: Defect, cure: Cure, case: Case) -> Rating:
     """Score whether the defect has symptoms that still continue. This is the detection agent's question."""
-    failing, alerting = {defect.service, *defect.affected}, set(case.incident.services)
-    if failing.isdisjoint(alerting) and case.incident.began_at - defect.since > OLD:
-        return DOUBTFUL, f"The problem in {defect.service} began more than a day before this incident."
-    found = [each for each in deviations_seen(case.observations) if each.series.service in failing | alerting]
-    if abnormal := sorted({each.series.service for each in found if each.harmful_now}):
-        return SHOWN, f"The metrics of {listed(abnormal)} are still abnormal."
-    if any(each.harmful for each in found) and not any(each.ongoing for each in found):
-        return DOUBTFUL, f"The metrics of {listed(sorted(failing | alerting))} have returned to normal."
-    return PLAUSIBLE, f"No metric shows the failure, but the defect is still there: {defect.what}"
+    failing = {defect.service, *defect.affected}
+    alerting = set(case.incident.services)
+    if failing.isdisjoint(alerting) and case.incident.began_at - defect.since > MAX_DEFECT_AGE:
+        return Rating(DOUBTFUL, f"The problem in {defect.service} began more than a day before this incident.")
+    deviations = [each for each in deviations_seen(case.observations) if each.series.service in failing | alerting]
+    if abnormal := sorted({each.series.service for each in deviations if each.harmful_now}):
+        return Rating(SHOWN, f"The metrics of {listed(abnormal)} are still abnormal.")
+    if any(each.harmful for each in deviations) and not any(each.ongoing for each in deviations):
+        return Rating(DOUBTFUL, f"The metrics of {listed(sorted(failing | alerting))} have returned to normal.")
+    return Rating(PLAUSIBLE, f"No metric shows the failure, but the defect is still there: {defect.what}")
 
 
-def would_help(defect: Defect, cure: Cure, case: Case) -> tuple[float, str]:
+def would_help(defect: Defect, cure: Cure, case: Case) -> Rating:
     """Score whether the service would recover after the cure. This is the prediction agent's question."""
-    observations = case.observations
-    name = target_of(cure, defect, observations)
+    telemetry = case.observations
+    name = target_of(cure, defect, telemetry)
     if cure.action in ("restore_setting", "rollback"):
-        if defect.since - case.incident.began_at > _LATE:
-            return DOUBTFUL, f"The incident began before the change to {name}, so undoing the change would not end it."
-        if cure.action == "rollback":
-            return SHOWN, f"The release of {name} before deployment {defect.rollout} did not have this defect."
-        return SHOWN, f"{name} should recover once {cure.setting} is {setting_value(cure.previous)} again."
-    needed = set(call_graph(observations).dependencies(name)) - {defect.service, *defect.affected}
-    for other in defects_seen(observations):
-        if other.service in needed and name in other.affected and case.incident.began_at - other.since <= OLD:
-            return DOUBTFUL, f"{name} would keep failing because of another defect: {other.what}"
+        return _undoing_would_help(defect, cure, name, case)
+    dependencies = set(call_graph(telemetry).dependencies(name)) - {defect.service, *defect.affected}
+    for other in defects_seen(telemetry):
+        if (
+            other.service in dependencies
+            and name in other.affected
+            and case.incident.began_at - other.since <= MAX_DEFECT_AGE
+        ):
+            return Rating(DOUBTFUL, f"{name} would keep failing because of another defect: {other.what}")
     if cure.action == "restart":
-        return SHOWN, f"New instances of {name} would start with its current configuration and secrets."
-    return PLAUSIBLE, f"{name} will stay at its limit until the limit is raised or the demand falls."
+        return Rating(SHOWN, f"New instances of {name} would start with its current configuration and secrets.")
+    return Rating(PLAUSIBLE, f"{name} will stay at its limit until the limit is raised or the demand falls.")
 
 
-def takes_effect(defect: Defect, cure: Cure, case: Case) -> tuple[float, str]:
+def takes_effect(defect: Defect, cure: Cure, case: Case) -> Rating:
     """Score whether the cure can be applied and would stay in place. This is the resolution agent's question."""
-    observations = case.observations
-    name, resource = target_of(cure, defect, observations), resource_of(cure, observations)
+    telemetry = case.observations
+    name = target_of(cure, defect, telemetry)
+    resource = resource_of(cure, telemetry)
     if resource is not None and resource.is_missing:
-        return 0.0, f"{resource.name} no longer exists."
+        return Rating(0.0, f"{resource.name} no longer exists.")
     if cure.action == "rollback":
-        deploys = (each for each in observations.changes if each.kind == "deploy" and each.service == name)
-        newest = max(deploys, key=lambda each: each.at, default=None)
-        if newest is not None and newest.reference != defect.rollout and newest.at - defect.since > _LATE:
-            return DOUBTFUL, f"A rollback of {name} would undo the later deployment {newest.reference} instead."
-        return SHOWN, f"Deployment {defect.rollout} of {name} introduced the defect, and it can be undone."
+        return _rollback_takes_effect(defect, name, case)
     if resource is None or not resource.is_current:
-        return PLAUSIBLE, f"Nothing is known that would prevent this change to {name}."
+        return Rating(PLAUSIBLE, f"Nothing is known that would prevent this change to {name}.")
     if cure.action == "restore_setting":
         return _stays_restored(cure, resource.settings.get(cure.setting, cure.current), resource.name, case)
-    multiplied = _MULTIPLIED.get(resource.kind, "")
-    if cure.action in ("scale_out", "restart") and resource.value(multiplied) == "0":
-        return 0.0, f"This action would have no effect, because {multiplied} of {resource.name} is 0."
-    return SHOWN, f"The current state of {resource.name} allows this action."
+    scaled_setting = _SCALED_SETTINGS.get(resource.kind, "")
+    if cure.action in ("scale_out", "restart") and resource.value(scaled_setting) == "0":
+        return Rating(0.0, f"This action would have no effect, because {scaled_setting} of {resource.name} is 0.")
+    return Rating(SHOWN, f"The current state of {resource.name} allows this action.")
 
 
-def relieves_alerts(defect: Defect, cure: Cure, case: Case) -> tuple[float, str]:
+def relieves_alerts(defect: Defect, cure: Cure, case: Case) -> Rating:
     """Score whether the cure would help the services that alert. This is the communication agent's question."""
-    graph, alerting = call_graph(case.observations), set(case.incident.services)
+    graph = call_graph(case.observations)
+    alerting = set(case.incident.services)
     name = target_of(cure, defect, case.observations)
     failing = {name, defect.service, *defect.affected}
-    if helped := sorted(alerting & {*failing, *(each for service in failing for each in graph.dependents(service))}):
-        return SHOWN, f"Fixing {name} would help the users of {listed(helped)}."
+    dependents = {dependent for service in failing for dependent in graph.dependents(service)}
+    if helped := sorted(alerting & (failing | dependents)):
+        return Rating(SHOWN, f"Fixing {name} would help the users of {listed(helped)}.")
     queues = (each for each in graph.callees.get(name, ()) if case.observations.topology.kind_of(each) == "queue")
     if waiting := sorted(alerting.intersection(queues)):
-        return PLAUSIBLE, f"The messages in {listed(waiting)} are waiting for {name}."
+        return Rating(PLAUSIBLE, f"The messages in {listed(waiting)} are waiting for {name}.")
     if not any(each in graph.callees or each in graph.callers for each in alerting):
-        return PLAUSIBLE, f"The dependencies of the alerting services are unknown, so they may include {name}."
-    return DOUBTFUL, f"None of the alerting services depends on {name}."
+        return Rating(PLAUSIBLE, f"The dependencies of the alerting services are unknown, so they may include {name}.")
+    return Rating(DOUBTFUL, f"None of the alerting services depends on {name}.")
 
 
-def _stays_restored(cure: Cure, value: str, name: str, case: Case) -> tuple[float, str]:
+def _undoing_would_help(defect: Defect, cure: Cure, name: str, case: Case) -> Rating:
+    if defect.since - case.incident.began_at > _MAX_CHANGE_DELAY:
+        return Rating(
+            DOUBTFUL, f"The incident began before the change to {name}, so undoing the change would not end it."
+        )
+    if cure.action == "rollback":
+        return Rating(SHOWN, f"The release of {name} before deployment {defect.rollout} did not have this defect.")
+    return Rating(SHOWN, f"{name} should recover once {cure.setting} is {setting_value(cure.previous)} again.")
+
+
+def _rollback_takes_effect(defect: Defect, name: str, case: Case) -> Rating:
+    deploys = (each for each in case.observations.changes if each.kind == "deploy" and each.service == name)
+    newest = max(deploys, key=lambda each: each.at, default=None)
+    if newest is not None and newest.reference != defect.rollout and newest.at - defect.since > _MAX_CHANGE_DELAY:
+        return Rating(DOUBTFUL, f"A rollback of {name} would undo the later deployment {newest.reference} instead.")
+    return Rating(SHOWN, f"Deployment {defect.rollout} of {name} introduced the defect, and it can be undone.")
+
+
+def _stays_restored(cure: Cure, value: str, name: str, case: Case) -> Rating:
     if value != cure.current:
-        return 0.0, f"{cure.setting} of {name} has been changed again, and is now {setting_value(value)}."
+        return Rating(0.0, f"{cure.setting} of {name} has been changed again, and is now {setting_value(value)}.")
     scaled = cure.resource.rpartition(":")[2] if cure.setting == "desiredCount" and cure.previous.isdecimal() else ""
     for target in (each for state in case.observations.accounts for each in state.of("scalable_target")):
-        most = target.value("MaxCapacity")
-        if scaled == target.name and most.isdecimal() and int(most) < int(cure.previous):
-            return DOUBTFUL, f"Auto scaling would reduce {name} to its maximum of {most} tasks again."
-    return SHOWN, f"{cure.setting} of {name} is still {setting_value(value)}, and restoring it can be undone."
+        maximum = target.value("MaxCapacity")
+        if scaled == target.name and maximum.isdecimal() and int(maximum) < int(cure.previous):
+            return Rating(DOUBTFUL, f"Auto scaling would reduce {name} to its maximum of {maximum} tasks again.")
+    return Rating(SHOWN, f"{cure.setting} of {name} is still {setting_value(value)}, and restoring it can be undone.")

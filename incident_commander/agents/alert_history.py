@@ -28,19 +28,8 @@ def firings(record: IncidentRecord) -> list[Firing]:
     periods: dict[str, list[Firing]] = {}
     for event in record.of_kind("alert.grouped", "alert.resent", "alert.resolved", "alert.expired", "alert.moved"):
         fingerprint = str(event.payload.get("fingerprint", event.key))
-        own = periods.setdefault(fingerprint, [])
-        is_firing = bool(own) and own[-1].until is None
-        if event.kind == "alert.moved":
-            own.clear()
-        elif event.kind in ("alert.resolved", "alert.expired"):
-            if is_firing:
-                own[-1] = own[-1]._replace(until=max(own[-1].since, _stated(event, "ends_at")))
-        elif not is_firing:
-            since = _stated(event, "starts_at")
-            if own and since <= (own[-1].until or since):
-                since = event.occurred_at
-            own.append(Firing(fingerprint, str(event.payload.get("name", "")), _summary(event), since))
-    return sorted((each for own in periods.values() for each in own), key=lambda each: each.since)
+        _apply(event, fingerprint, periods.setdefault(fingerprint, []))
+    return sorted((each for history in periods.values() for each in history), key=lambda each: each.since)
 
 
 def around_start(record: IncidentRecord, alerts: Sequence[Firing]) -> tuple[list[Firing], list[Firing]]:
@@ -49,16 +38,36 @@ def around_start(record: IncidentRecord, alerts: Sequence[Firing]) -> tuple[list
     The first has the periods that began before the incident's start, and the second has all others.
     """
     start = min(record.incident.began_at, record.incident.opened_at)
-    own = [each for each in alerts if each.since >= start]
-    return ([each for each in alerts if each.since < start], own) if own else ([], list(alerts))
+    since_start = [each for each in alerts if each.since >= start]
+    return ([each for each in alerts if each.since < start], since_start) if since_start else ([], list(alerts))
 
 
-def counted_names(names: Iterable[str], most: int = 3) -> str:
+def counted_names(names: Iterable[str], max_names: int = 3) -> str:
     """List the most frequent names with their counts, for example `KubePodNotReady (5), TargetDown and 4 others`."""
     counts = Counter(names)
-    shown = [one_line(name, 40) + (f" ({count:,})" if count > 1 else "") for name, count in counts.most_common(most)]
-    others = counts.total() - sum(count for _, count in counts.most_common(most))
-    return listed([*shown, f"{others:,} other{'s' * (others > 1)}"] if others else shown)
+    shown = [
+        one_line(name, 40) + (f" ({count:,})" if count > 1 else "") for name, count in counts.most_common(max_names)
+    ]
+    others = counts.total() - sum(count for _, count in counts.most_common(max_names))
+    if others:
+        shown.append("1 other" if others == 1 else f"{others:,} others")
+    return listed(shown)
+
+
+def _apply(event: Event, fingerprint: str, history: list[Firing]) -> None:
+    """Update the periods of one alert with an event about it."""
+    is_firing = bool(history) and history[-1].until is None
+    if event.kind == "alert.moved":
+        history.clear()
+    elif event.kind in ("alert.resolved", "alert.expired"):
+        if is_firing:
+            history[-1] = history[-1]._replace(until=max(history[-1].since, _stated(event, "ends_at")))
+    elif not is_firing:
+        since = _stated(event, "starts_at")
+        # Some senders repeat the first start time when an alert fires again.
+        if history and since <= (history[-1].until or since):
+            since = event.occurred_at
+        history.append(Firing(fingerprint, str(event.payload.get("name", "")), _summary(event), since))
 
 
 def _stated(event: Event, field: str) -> datetime:

@@ -27,7 +27,7 @@ def article(
     parts = [
         f"# {plain(incident.title)}",
         *confidentiality(record),
-        _what(record),
+        _overview(record),
         "## Symptoms\n\n" + (symptoms or "None recorded."),
         "## Cause\n\n" + _corrected(correction) + root_cause(record),
         "## What was done\n\n" + what_fixed_it(record),
@@ -37,8 +37,9 @@ def article(
     return "\n\n".join(parts) + "\n"
 
 
-def _what(record: IncidentRecord) -> str:
-    incident, times = record.incident, incident_times(record)
+def _overview(record: IncidentRecord) -> str:
+    incident = record.incident
+    times = incident_times(record)
     world = "A practice run, simulated." if times.practice else "A real incident."
     lasted = f" and lasted {times.duration.text}" if times.duration else ""
     services = ", ".join(plain(service, 100) for service in incident.services) or "unknown"
@@ -60,5 +61,5 @@ def _corrected(correction: Correction | None) -> str:
     if correction is None:
         return ""
     cause = correction.cause
-    was = "nothing was wrong" if cause is None else plain(fault_words(cause.fault, cause.service))
-    return f"A person corrected the cause below: {was}. {plain(correction.reason)}\n\n"
+    corrected = "nothing was wrong" if cause is None else plain(fault_words(cause.fault, cause.service))
+    return f"A person corrected the cause below: {corrected}. {plain(correction.reason)}\n\n"

@@ -1,5 +1,7 @@
 """The communication agent, which measures customer impact, votes on plans, and writes updates and the postmortem."""
 
+from collections.abc import Iterator
+
 from ..actions.catalogue import load_catalogue
 from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
 from ..analysis.forecast.limits import time_to_limit
@@ -7,23 +9,23 @@ from ..analysis.meaning.metric_kinds import meaning_of
 from ..analysis.root_cause.leads import Leads
 from ..analysis.root_cause.reading import bad_patterns, began
 from ..analysis.root_cause.resources import is_symptom
-from ..analysis.words import sentence
 from ..domain.ballot import Judgement
-from ..domain.base import Digest, ServiceName, Value
+from ..domain.base import ServiceName, Value
 from ..domain.findings import Evidence
 from ..domain.plan import Action, Plan
 from ..domain.policy import Notice
-from ..domain.telemetry import Observations, Topology, from_epoch
+from ..domain.telemetry import Observations, Topology
 from ..domain.texts.wording import listed
 from .account_opinions import relieves_alerts
 from .case import Case
 from .cluster_opinions import affects_customers
-from .customer_paths import FEWEST_TRACES, RECENT_SECONDS, FailingPaths, follow, told_by
-from .objections import Objection, nobody_notices, objections, overrule
+from .customer_paths import MIN_FAILING_TRACES, RECENT_SECONDS, FailingPaths, blame_from_logs, failing_paths
+from .leads import leads_without_changes, strength_by_service, support_for
+from .metric_evidence import metric_evidence
+from .objections import Objection, nobody_notices, objections, with_objections
 from .opinions import Opinions, opinions
 from .postmortem import postmortem
-from .preference import abstain, prefer
-from .signs import leads_without_changes, support_for
+from .preference import EVEN_ODDS, Rating, abstain, best_of, choose
 from .updates import Moment, draft_update
 
 __all__ = ["NAME", "CommunicationFindings", "Moment", "draft_update", "examine", "judge", "postmortem"]
@@ -32,216 +34,240 @@ NAME = "communication"
 
 SERIOUS_SHARE = 0.02
 """Customers count as definitely affected when at least this share of their requests fails or is too slow."""
-_IN_MAINTENANCE = 0.4
+_MAINTENANCE_FACTOR = 0.4
 """The factor that reduces a plan's score during a maintenance window, when alerts are expected."""
-_DELAYED = 0.8
+_DELAYED_IMPACT_WEIGHT = 0.8
 """The weight of delayed background work or a predicted failure. Currently failing requests have a weight of 1."""
-_FULL = 0.95
-_SOON_SECONDS = 1800.0
+_DISRUPTION_PENALTY = 0.07
+"""The share of its score that an action loses if it interrupts all of its target.
+
+The interruption affects the same customers as the incident, but is a small part of the cost of waiting.
+"""
+_UNTRACED_REACH = 0.6
+"""The assumed benefit of an action if traces cannot locate the failure. It slightly favours acting over waiting."""
+_FULL_UTILISATION = 0.95
+"""The utilisation of memory or a disk at which requests start to fail. Unlike a CPU, both work until nearly full."""
+_FORECAST_SECONDS = 1800.0
+"""How far ahead a resource's exhaustion counts. With more time than this, a person can decide."""
+_FORECAST_CONFIDENCE = 0.9
+"""How much a forecast is trusted. It cannot know whether the trend will change."""
+_MAX_CITED_PER_SIGNAL = 3
+"""How many metrics, and how many traced services, the vote cites. More would make the ballot hard to read."""
+_NO_IMPACT_WEIGHT = -1.0
+"""The evidence weight of an impact measurement in which no request fails, which speaks against acting."""
+_SERIOUS_IMPACT_WEIGHT = 2.0
+"""The evidence weight of a serious impact. It is the same as that of a clearly abnormal metric."""
+_TRACE_WEIGHT = 2.0
+"""The evidence weight of the service that best explains the failing traces. It too equals that of a metric."""
 
 
 class CommunicationFindings(Value):
     """The communication agent's findings on whether customers are affected, and through which services.
 
     Attributes:
-        suffering: How strongly customers are affected now, in [0, 1].
-        soon: For each service, the probability that a resource runs out within half an hour if nobody acts.
+        customer_impact: How strongly customers are affected now, in [0, 1].
+        running_out: For each service, the probability that a resource runs out within half an hour if nobody acts.
         failed_share: The share of customer requests that fail or are too slow, or None if it is not measured.
         on_path: For each service, the share of failing customer requests that pass through it.
         blame: For each service, how well it explains the failing requests. The highest score is 1. See
             `FailingPaths`.
-        told: For each service, how often the error logs of customer-facing services mention it, directly or through the
-            error logs of other services. The highest value is 1.
+        log_blame: For each service, how often the error logs of customer-facing services mention it, directly or
+            through the error logs of other services. The highest value is 1.
         traces: The number of failing customer requests that were traced.
-        hostile: For each edge service and attacked service, the strength of the attack, in [0, 1].
-        exposed: For each service, the strength of the evidence that its credentials are misused, in [0, 1].
+        attacked: For each edge service and attacked service, the strength of the attack, in [0, 1].
+        compromised: For each service, the strength of the evidence that its credentials are misused, in [0, 1].
         backlogs: For each service, the confidence that its background work is piling up, in [0, 1].
-        behind: The worker services, which serve customers indirectly through queues.
-        seen: Whether any data about customer impact could be read.
+        workers: The worker services, which serve customers indirectly through queues.
+        has_data: Whether any data about customer impact could be read.
         confidence: The share of the agent's three inputs that were available. The inputs are the customer impact, the
             metrics, and a sufficient number of failing traces.
         alerting: The services that have alerts.
         notices: The active change freezes and maintenance windows.
     """
 
-    suffering: float
-    soon: dict[ServiceName, float]
+    customer_impact: float
+    running_out: dict[ServiceName, float]
     failed_share: float | None
     on_path: dict[ServiceName, float]
     blame: dict[ServiceName, float]
-    told: dict[ServiceName, float]
+    log_blame: dict[ServiceName, float]
     traces: int
-    hostile: dict[ServiceName, float]
-    exposed: dict[ServiceName, float]
+    attacked: dict[ServiceName, float]
+    compromised: dict[ServiceName, float]
     backlogs: dict[ServiceName, float] = {}
-    behind: tuple[ServiceName, ...]
-    seen: bool
+    workers: tuple[ServiceName, ...]
+    has_data: bool
     alerting: tuple[ServiceName, ...]
     notices: tuple[Notice, ...]
     evidence: tuple[Evidence, ...]
     confidence: float
-    in_cluster: Opinions = Opinions()
+    defect_opinions: Opinions = Opinions()
     objections: tuple[Objection, ...] = ()
 
 
 def examine(case: Case) -> CommunicationFindings:
     """Measure customer impact from the impact source and the edge services' metrics, and trace the failing requests."""
-    observations = case.observations
-    found = deviations_seen(observations)
-    harmful = tuple(d for d in found if d.harmful and d.ongoing)
-    symptoms = tuple(d for d in harmful if is_symptom(d))
-    facing = _customer_facing(observations.topology)
-    meanings = (meaning_of(series.metric, series.unit) for series in observations.metrics if series.service in facing)
-    # A count of rejected connections, which is all that nginx reports, does not show failed requests.
-    measured = any(each.kind == "latency" or (each.kind == "errors" and each.share) for each in meanings)
-    # An edge that is not measured does not show that customers are spared.
-    felt = tuple(d for d in symptoms if not measured or d.series.service in facing)
-    by_metrics = max((d.score for d in felt), default=0.0)
-    share = case.impact.failed_share if case.impact is not None and case.impact.provenance.available else None
-    suffering = by_metrics if share is None else min(1.0, share / SERIOUS_SHARE)
-    until = observations.window.end.timestamp()
-    paths = follow(observations.traces, min((d.onset for d in symptoms), default=until - RECENT_SECONDS), until)
-    leads = leads_without_changes(observations)
-    seen = share is not None or bool(observations.metrics)
-    readable = (share is not None, bool(observations.metrics), paths.failing >= FEWEST_TRACES)
-    in_cluster = opinions(case, affects_customers, relieves_alerts)
+    telemetry = case.observations
+    deviations = deviations_seen(telemetry)
+    harmful = tuple(each for each in deviations if each.harmful_now)
+    symptoms = tuple(each for each in harmful if is_symptom(each))
+    facing = _customer_facing(telemetry.topology)
+    visible_symptoms = _visible_to_customers(symptoms, facing, telemetry)
+    failed_share = case.impact.failed_share if case.impact is not None and case.impact.provenance.available else None
+    until = telemetry.window.end.timestamp()
+    onset = min((symptom.onset for symptom in symptoms), default=until - RECENT_SECONDS)
+    paths = failing_paths(telemetry.traces, onset, until)
+    leads = leads_without_changes(telemetry)
+    defect_opinions = opinions(case, affects_customers, relieves_alerts)
     return CommunicationFindings(
-        suffering=suffering,
-        soon=_leaking(leads) | _running_out(harmful),
-        failed_share=share,
+        customer_impact=_customer_impact(failed_share, visible_symptoms),
+        running_out=_leaking(leads) | _running_out(harmful),
+        failed_share=failed_share,
         on_path=paths.on_path,
         blame=paths.blame,
-        told=told_by(bad_patterns(observations, began(observations, found)), facing),
+        log_blame=blame_from_logs(bad_patterns(telemetry, began(telemetry, deviations)), facing),
         traces=paths.failing,
-        hostile=_hostile(observations, leads),
-        exposed={lead.service: lead.strength for lead in leads.leads if lead.fault == "credential_compromise"},
+        attacked=_attacked(telemetry, leads),
+        compromised=strength_by_service(leads, "credential_compromise"),
         backlogs=support_for(leads, "queue_backlog"),
-        behind=_behind(observations.topology, facing),
-        seen=seen,
+        workers=_workers(telemetry.topology, facing),
+        has_data=failed_share is not None or bool(telemetry.metrics),
         alerting=case.incident.services,
         notices=case.notices,
-        in_cluster=in_cluster,
-        objections=objections(case.observations, nobody_notices),
-        evidence=in_cluster.evidence + _evidence(case, felt, paths),
-        confidence=max(sum(readable), bool(in_cluster.every)) / len(readable),
+        defect_opinions=defect_opinions,
+        objections=objections(telemetry, nobody_notices),
+        evidence=(*defect_opinions.evidence, *_evidence(case, visible_symptoms, paths)),
+        confidence=_confidence(telemetry, failed_share, paths, defect_opinions),
     )
 
 
 def judge(plans: tuple[Plan, ...], findings: CommunicationFindings) -> Judgement:
     """Score each plan by weighing its benefit to customers against the disruption that it would cause."""
-    if not findings.seen and not findings.in_cluster.read:
+    if not findings.has_data and not findings.defect_opinions.read:
         return abstain(plans, "No metrics are available, so the impact on customers is unknown.")
-    catalogue = load_catalogue()
-    scores: dict[Digest, float] = {}
-    why: dict[Digest, str] = {}
-    for plan in plans:
-        if plan.action is None:
-            continue
-        target, spec = plan.action.target, catalogue[plan.action.name]
-        reach, because = _reach(target, findings)
-        if plan.action.name == "block_sources" and findings.hostile.get(target, 0.0) > reach:
-            reach = findings.hostile[target]
-            because = f"Attack traffic at {target} is crowding out customers."
-        # Capacity lost while it runs affects the same customers, but is a small part of the cost of waiting.
-        score = findings.suffering * reach
-        if findings.soon.get(target, 0.0) > score:
-            score = findings.soon[target]
-            because = f"Customers will be affected soon, when {target} runs out of a resource such as memory."
-        if _DELAYED * findings.backlogs.get(target, 0.0) > score:
-            score = _DELAYED * findings.backlogs[target]
-            because = f"Customers are waiting for the background work of {target}."
-        if plan.action.name == "revoke_credentials" and findings.exposed.get(target, 0.0) > score:
-            score = findings.exposed[target]
-            because = f"Customer data is at risk, because the credentials of {target} are being misused."
-        if (opinion := findings.in_cluster.on(plan)) and opinion.score > score:
-            score, because = opinion.score, opinion.evidence.what
-        score *= 1.0 - 0.07 * spec.disturbs
-        scores[plan.digest], why[plan.digest] = _held_back(plan.action, score, because, findings)
-    overrule(
-        (plan for plan in plans if plan.action and not findings.in_cluster.on(plan)),
-        findings.objections,
-        scores,
-        why,
+    return choose(
+        plans,
+        rate=lambda plan, action: _rate(plan, action, findings),
+        reason_to_wait=_reason_to_wait(plans, findings),
+        confidence=findings.confidence,
+        evidence=findings.evidence,
     )
-    for plan in plans:
-        if plan.action is None:
-            scores[plan.digest] = 1.0 - max(scores.values(), default=0.0)
-            why[plan.digest] = _why_wait(plans, findings)
-    return prefer(plans, scores, findings.confidence, why, tuple(e.reference() for e in findings.evidence))
 
 
-def _held_back(action: Action, score: float, because: str, findings: CommunicationFindings) -> tuple[float, str]:
+def _rate(plan: Plan, action: Action, findings: CommunicationFindings) -> Rating:
+    rating = _benefit(action, findings)
+    as_defect_fix = findings.defect_opinions.rating_of(plan)
+    if as_defect_fix is not None:
+        rating = best_of(rating, as_defect_fix)
+    rating = rating.scaled(1.0 - _DISRUPTION_PENALTY * load_catalogue()[action.name].disturbs)
+    rating = _with_notices(rating, action, findings)
+    if as_defect_fix is not None:  # the state of the resources is more direct evidence than an objection
+        return rating
+    return with_objections(rating, action, findings.objections)
+
+
+def _benefit(action: Action, findings: CommunicationFindings) -> Rating:
+    """Return the greatest of the ways in which an action would help customers, now or soon."""
+    target = action.target
+    reach = _reach(target, findings)
+    if action.name == "block_sources":
+        reason = f"Attack traffic at {target} is crowding out customers."
+        reach = best_of(reach, Rating(findings.attacked.get(target, 0.0), reason))
+    benefits = [
+        reach.scaled(findings.customer_impact),
+        Rating(
+            findings.running_out.get(target, 0.0),
+            f"Customers will be affected soon, when {target} runs out of a resource such as memory.",
+        ),
+        Rating(
+            _DELAYED_IMPACT_WEIGHT * findings.backlogs.get(target, 0.0),
+            f"Customers are waiting for the background work of {target}.",
+        ),
+    ]
+    if action.name == "revoke_credentials":
+        reason = f"Customer data is at risk, because the credentials of {target} are being misused."
+        benefits.append(Rating(findings.compromised.get(target, 0.0), reason))
+    return best_of(*benefits)
+
+
+def _with_notices(rating: Rating, action: Action, findings: CommunicationFindings) -> Rating:
     """Reduce a plan's score during a change freeze or maintenance window, and give the reason."""
     for notice in findings.notices:
         if notice.stops(action):
-            return 0.0, _noticed(notice)
+            return Rating(0.0, _describe_notice(notice))
     for notice in findings.notices:
         if notice.kind == "maintenance" and any(map(notice.concerns, (action.target, *findings.alerting))):
-            return _IN_MAINTENANCE * score, f"{because} {_noticed(notice)}"
-    return score, because
+            return Rating(_MAINTENANCE_FACTOR * rating.score, f"{rating.reason} {_describe_notice(notice)}")
+    return rating
 
 
-def _why_wait(plans: tuple[Plan, ...], findings: CommunicationFindings) -> str:
+def _reason_to_wait(plans: tuple[Plan, ...], findings: CommunicationFindings) -> str:
     """Return the reason why doing nothing may be the best plan."""
     actions = [plan.action for plan in plans if plan.action is not None]
     for notice in findings.notices:
         if actions and all(map(notice.stops, actions)):
-            return _noticed(notice)
+            return _describe_notice(notice)
         if notice.kind == "maintenance" and any(map(notice.concerns, findings.alerting)):
-            return _noticed(notice)
-    if opinion := next(filter(None, map(findings.in_cluster.on, plans)), None):
-        return opinion.evidence.what
-    if findings.suffering < 0.5 and findings.seen:
+            return _describe_notice(notice)
+    for plan in plans:
+        if rating := findings.defect_opinions.rating_of(plan):
+            return rating.reason
+    if findings.customer_impact < EVEN_ODDS and findings.has_data:
         return "Customers are barely affected, so waiting is safer than acting."
     return "None of the plans acts where customer requests fail."
 
 
-def _noticed(notice: Notice) -> str:
+def _describe_notice(notice: Notice) -> str:
     """Describe a notice, for example `Changes are frozen until 2026-12-01 00:00 UTC (the sale). Notify ana.`"""
     until = f"{notice.until:%Y-%m-%d %H:%M} UTC ({notice.reason})"
-    tell = f" Notify {listed(notice.tell)}." if notice.tell else ""
+    notify = f" Notify {listed(notice.tell)}." if notice.tell else ""
     if notice.kind == "maintenance":
-        return f"Alerts are expected during maintenance until {until}.{tell}"
-    return f"Changes are frozen until {until}.{tell}"
+        return f"Alerts are expected during maintenance until {until}.{notify}"
+    return f"Changes are frozen until {until}.{notify}"
 
 
-def _reach(target: ServiceName, findings: CommunicationFindings) -> tuple[float, str]:
+def _reach(target: ServiceName, findings: CommunicationFindings) -> Rating:
     """Return how much an action on a service would help the affected customers, in [0, 1], and the reason."""
-    if target in findings.behind:
-        return _DELAYED, f"Customers depend on the background work of {target}."
-    path, blame = findings.on_path.get(target, 0.0), findings.blame.get(target, 0.0)
-    told = findings.told.get(target, 0.0)
-    if told > blame:
-        return told, f"The errors that customers see lead back to {target}."
-    if findings.traces < FEWEST_TRACES:
-        return 0.6, "Too few failing customer requests were traced to show where they fail."
-    if path == 0.0:
-        return 0.0, f"No failing customer request passes through {target}."
-    passing = f"Of {findings.traces} failed requests that were traced, {path:.0%} passed through {target}."
+    if target in findings.workers:
+        return Rating(_DELAYED_IMPACT_WEIGHT, f"Customers depend on the background work of {target}.")
+    path_share = findings.on_path.get(target, 0.0)
+    blame = findings.blame.get(target, 0.0)
+    log_blame = findings.log_blame.get(target, 0.0)
+    if log_blame > blame:
+        return Rating(log_blame, f"The errors that customers see lead back to {target}.")
+    if findings.traces < MIN_FAILING_TRACES:
+        return Rating(_UNTRACED_REACH, "Too few failing customer requests were traced to show where they fail.")
+    if path_share == 0.0:
+        return Rating(0.0, f"No failing customer request passes through {target}.")
+    passing = f"Of {findings.traces} failed requests that were traced, {path_share:.0%} passed through {target}."
     if blame == 1.0:
-        return blame, f"{passing} No other service explains the failures better."
-    return blame, f"{passing} Another service explains the failures better."
+        return Rating(blame, f"{passing} No other service explains the failures better.")
+    return Rating(blame, f"{passing} Another service explains the failures better.")
 
 
 def _leaking(leads: Leads) -> dict[ServiceName, float]:
     """Return, for each service, the probability that it will fail from leaking a resource whose limit is unknown."""
-    return {name: _DELAYED * each for name, each in support_for(leads, "memory_leak", "resource_leak").items()}
+    return {
+        name: _DELAYED_IMPACT_WEIGHT * each for name, each in support_for(leads, "memory_leak", "resource_leak").items()
+    }
 
 
 def _running_out(harmful: tuple[Deviation, ...]) -> dict[ServiceName, float]:
     """Return, for each service, the probability that its memory or disk fills up within half an hour."""
-    soon: dict[ServiceName, float] = {}
+    running_out: dict[ServiceName, float] = {}
     for deviation in harmful:
         # Pools and queues fill while they wait for another service and recover with it; memory and disks do not.
         if deviation.meaning.resource not in ("memory", "disk") or deviation.capacity is None:
             continue
         times, values = clean(deviation.series.timestamps, deviation.series.values)
-        since = times >= deviation.onset
-        forecast = time_to_limit(times[since], values[since], _FULL * deviation.capacity, "above", _SOON_SECONDS)
+        is_recent = times >= deviation.onset
+        forecast = time_to_limit(
+            times[is_recent], values[is_recent], _FULL_UTILISATION * deviation.capacity, "above", _FORECAST_SECONDS
+        )
         if forecast is not None and forecast.slope > 0:
             service = deviation.series.service
-            soon[service] = max(soon.get(service, 0.0), 0.9 * forecast.probability)
-    return soon
+            running_out[service] = max(running_out.get(service, 0.0), _FORECAST_CONFIDENCE * forecast.probability)
+    return running_out
 
 
 def _customer_facing(topology: Topology) -> frozenset[ServiceName]:
@@ -253,55 +279,74 @@ def _customer_facing(topology: Topology) -> frozenset[ServiceName]:
     return frozenset(caller for caller, _ in topology.calls if caller not in called)
 
 
-def _hostile(observations: Observations, leads: Leads) -> dict[ServiceName, float]:
+def _attacked(telemetry: Observations, leads: Leads) -> dict[ServiceName, float]:
     """Return the attack strength for each attacked service and for each edge service."""
-    hostile: dict[ServiceName, float] = {}
-    edges = [service.name for service in observations.topology.services if service.kind == "edge"]
+    attacked: dict[ServiceName, float] = {}
+    edges = [service.name for service in telemetry.topology.services if service.kind == "edge"]
     for lead in leads.leads:
         if lead.fault == "attack_traffic":
             for service in (lead.service, *edges):
-                hostile[service] = max(lead.strength, hostile.get(service, 0.0))
-    return hostile
+                attacked[service] = max(lead.strength, attacked.get(service, 0.0))
+    return attacked
 
 
-def _behind(topology: Topology, facing: frozenset[ServiceName]) -> tuple[ServiceName, ...]:
+def _workers(topology: Topology, facing: frozenset[ServiceName]) -> tuple[ServiceName, ...]:
     """Return the worker services, which do background work that no customer request waits for."""
     return tuple(s.name for s in topology.services if s.kind == "worker" and s.name not in facing)
 
 
-def _evidence(case: Case, felt: tuple[Deviation, ...], paths: FailingPaths) -> tuple[Evidence, ...]:
-    found: list[Evidence] = []
-    if case.impact is not None and case.impact.provenance.available:
-        found.append(
-            Evidence(
-                signal="impact",
-                what=f"{case.impact.failed_share:.1%} of customer requests fail or are too slow, out of "
-                f"{case.impact.requests_per_second:.0f} per second.",
-                when=case.now,
-                weight=3.0 * min(1.0, case.impact.failed_share / SERIOUS_SHARE) - 1.0,
-                provenance=case.impact.provenance,
-            )
+def _visible_to_customers(
+    symptoms: tuple[Deviation, ...], facing: frozenset[ServiceName], telemetry: Observations
+) -> tuple[Deviation, ...]:
+    """Return the symptoms of the customer-facing services.
+
+    If their requests are not measured, nothing shows that customers are unaffected, so all symptoms are returned.
+    """
+    meanings = (meaning_of(series.metric, series.unit) for series in telemetry.metrics if series.service in facing)
+    # A count of rejected connections, which is all that nginx reports, does not show failed requests.
+    if not any(each.kind == "latency" or (each.kind == "errors" and each.share) for each in meanings):
+        return symptoms
+    return tuple(symptom for symptom in symptoms if symptom.series.service in facing)
+
+
+def _customer_impact(failed_share: float | None, visible_symptoms: tuple[Deviation, ...]) -> float:
+    if failed_share is not None:
+        return min(1.0, failed_share / SERIOUS_SHARE)
+    return max((symptom.score for symptom in visible_symptoms), default=0.0)
+
+
+def _confidence(
+    telemetry: Observations, failed_share: float | None, paths: FailingPaths, defect_opinions: Opinions
+) -> float:
+    """Return the share of the agent's inputs that are available. If none is, a known defect counts as one."""
+    inputs = [failed_share is not None, bool(telemetry.metrics), paths.failing >= MIN_FAILING_TRACES]
+    if not any(inputs) and defect_opinions.every:
+        return 1 / len(inputs)
+    return inputs.count(True) / len(inputs)
+
+
+def _evidence(case: Case, visible_symptoms: tuple[Deviation, ...], paths: FailingPaths) -> Iterator[Evidence]:
+    impact = case.impact
+    if impact is not None and impact.provenance.available:
+        seriousness = min(1.0, impact.failed_share / SERIOUS_SHARE)
+        yield Evidence(
+            signal="impact",
+            what=f"{impact.failed_share:.1%} of customer requests fail or are too slow, out of "
+            f"{impact.requests_per_second:.0f} per second.",
+            when=case.now,
+            weight=_NO_IMPACT_WEIGHT + (_SERIOUS_IMPACT_WEIGHT - _NO_IMPACT_WEIGHT) * seriousness,
+            provenance=impact.provenance,
         )
-    found.extend(
-        Evidence(
-            signal="metrics", what=sentence(d), when=from_epoch(d.onset), service=d.series.service,
-            weight=2.0 * d.score, provenance=case.observations.provenance_of("metrics", d.series.service),
-        )
-        for d in felt[:3]
-    )  # fmt: skip
-    for service, blame in sorted(paths.blame.items(), key=lambda entry: -entry[1])[:3]:
+    for symptom in visible_symptoms[:_MAX_CITED_PER_SIGNAL]:
+        yield metric_evidence(symptom, case.observations)
+    for service, blame in sorted(paths.blame.items(), key=lambda entry: -entry[1])[:_MAX_CITED_PER_SIGNAL]:
         if blame > 0:
-            found.append(
-                Evidence(
-                    signal="traces",
-                    what=(
-                        f"{paths.on_path[service]:.0%} of {paths.failing} traced failing requests pass through "
-                        f"{service}, and {paths.precision[service]:.0%} of the requests through it fail."
-                    ),
-                    when=case.now,
-                    service=service,
-                    weight=2.0 * blame,
-                    provenance=case.observations.provenance_of("traces", service),
-                )
+            yield Evidence(
+                signal="traces",
+                what=f"{paths.on_path[service]:.0%} of {paths.failing} traced failing requests pass through "
+                f"{service}, and {paths.precision[service]:.0%} of the requests through it fail.",
+                when=case.now,
+                service=service,
+                weight=_TRACE_WEIGHT * blame,
+                provenance=case.observations.provenance_of("traces", service),
             )
-    return tuple(found)

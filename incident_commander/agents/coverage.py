@@ -6,8 +6,8 @@ If only a few services have metrics, an agent is less confident in a finding tha
 from ..domain.telemetry import Observations
 
 
-def coverage(observations: Observations) -> float:
+def coverage(telemetry: Observations) -> float:
     """Return the share of known services that have a metric in the window, or 0 if no service is known."""
-    read = {series.service for series in observations.metrics if series.values.size}
-    known = read | {service.name for service in observations.topology.services}
-    return len(read) / len(known) if known else 0.0
+    measured = {series.service for series in telemetry.metrics if series.values.size}
+    known = measured | {service.name for service in telemetry.topology.services}
+    return len(measured) / len(known) if known else 0.0

@@ -14,9 +14,13 @@ from ..domain.findings import Cure, Defect
 from ..domain.plan import ActionName, Plan
 from ..domain.telemetry import Observations
 
-SHOWN, PLAUSIBLE, DOUBTFUL = 0.9, 0.7, 0.3
-"""The scores for a fix that the current state confirms, is consistent with, or contradicts, respectively."""
-OLD = timedelta(days=1)
+SHOWN = 0.9
+"""The score of a fix that the current state confirms. It is below 1, because any action can fail."""
+PLAUSIBLE = 0.7
+"""The score of a fix that is consistent with the current state. It is enough to prefer the fix to doing nothing."""
+DOUBTFUL = 0.3
+"""The score of a fix that the current state contradicts. Doing nothing then scores higher."""
+MAX_DEFECT_AGE = timedelta(days=1)
 """A defect that began more than this long before an incident is not blamed for the alerts of other services."""
 MORE_MEMORY = 2.0
 """The factor by which a plan raises a memory limit.
@@ -30,12 +34,12 @@ _OVERRIDE_TEMPLATES = ("VerticalPodAutoscaler", "LimitRange", "Pod")
 _NEED_NEW_INSTANCES: frozenset[ActionName] = frozenset(("restart", "scale_out", "failover"))
 
 
-def defects_seen(observations: Observations) -> tuple[Defect, ...]:
+def defects_seen(telemetry: Observations) -> tuple[Defect, ...]:
     """Return the defects that have an impact, from all clusters and AWS accounts.
 
     Defects are attributed to services in the same way as in the diagnosis.
     """
-    return tuple(each.stored for each in IncidentReading(observations).defects if not each.is_latent)
+    return tuple(each.stored for each in IncidentReading(telemetry).defects if not each.is_latent)
 
 
 def cure_for(defect: Defect) -> ActionName | None:
@@ -46,7 +50,8 @@ def cure_for(defect: Defect) -> ActionName | None:
         return "rollback"
     if defect.fault == "out_of_memory":
         return None if defect.object.partition(" ")[0] in _OVERRIDE_TEMPLATES else "raise_memory"
-    return "scale_out" if defect.fault == "overload" and defect.object.startswith(f"{Autoscaler.kind} ") else None
+    is_autoscaler_at_limit = defect.fault == "overload" and defect.object.startswith(f"{Autoscaler.kind} ")
+    return "scale_out" if is_autoscaler_at_limit else None
 
 
 def cures(plan: Plan, defect: Defect) -> bool:
@@ -61,19 +66,19 @@ def cures(plan: Plan, defect: Defect) -> bool:
     return (action.name, action.target) == (cure_for(defect), defect.service)
 
 
-def resource_of(cure: Cure, observations: Observations) -> Resource | None:
+def resource_of(cure: Cure, telemetry: Observations) -> Resource | None:
     """Return the AWS resource that a cure acts on, or None if it was not read."""
-    scaled = (each for state in observations.accounts for each in state.of("scalable_target"))
     if cure.setting in ("MinCapacity", "MaxCapacity"):
-        # A resource ID alone is also an alias of what is scaled, and a table has a target for each dimension.
-        own = [each for each in scaled if cure.resource in (each.id, each.name)]
-        return max(own, key=lambda each: each.value(cure.setting) == cure.current, default=None)
-    return next(filter(None, (state.find(cure.resource) for state in observations.accounts)), None)
+        return _scalable_target_of(cure, telemetry)
+    for account in telemetry.accounts:
+        if resource := account.find(cure.resource):
+            return resource
+    return None
 
 
-def target_of(cure: Cure, defect: Defect, observations: Observations) -> ServiceName:
+def target_of(cure: Cure, defect: Defect, telemetry: Observations) -> ServiceName:
     """Return the service that a cure acts on. It is not always the service that has the defect."""
-    resource = resource_of(cure, observations)
+    resource = resource_of(cure, telemetry)
     return resource.service if resource is not None and resource.service else defect.service
 
 
@@ -95,10 +100,20 @@ def why_useless(name: ActionName, target: ServiceName, defects: Sequence[Defect]
     """
     if name not in _NEED_NEW_INSTANCES:
         return ""
-    for defect in (each for each in defects if cure_for(each) != "scale_out"):
+    for defect in defects:
+        if cure_for(defect) == "scale_out":
+            continue
         failing = {defect.service, *defect.affected}
         if target in failing:
             return f"It would not remove this defect: {defect.what}"
-        if dependency := next((each for each in graph.dependencies(target) if each in failing), None):
-            return f"The service depends on {dependency}, which fails because of this defect: {defect.what}"
+        for dependency in graph.dependencies(target):
+            if dependency in failing:
+                return f"The service depends on {dependency}, which fails because of this defect: {defect.what}"
     return ""
+
+
+def _scalable_target_of(cure: Cure, telemetry: Observations) -> Resource | None:
+    # A resource ID alone is also an alias of what is scaled, and a table has a target for each dimension.
+    targets = (each for account in telemetry.accounts for each in account.of("scalable_target"))
+    matching = [each for each in targets if cure.resource in (each.id, each.name)]
+    return max(matching, key=lambda each: each.value(cure.setting) == cure.current, default=None)

@@ -2,47 +2,62 @@
 
 import math
 from dataclasses import replace
+from typing import NamedTuple
 
 from ..actions.catalogue import load_catalogue
-from ..analysis.anomalies.deviations import deviations_seen
+from ..analysis.anomalies.deviations import Deviation, deviations_seen
 from ..analysis.clues import Lead
 from ..analysis.root_cause.lead_rules.releases import blamed_release
 from ..analysis.root_cause.resources import fault_shown, harm_now, is_symptom, own_strength, waits_for_callee
-from ..analysis.words import sentence
 from ..domain.ballot import Judgement
-from ..domain.base import Digest, ServiceName, Value
+from ..domain.base import ServiceName, Value
 from ..domain.findings import Anomaly, Evidence, FaultKind
-from ..domain.plan import Plan
-from ..domain.telemetry import Observations, from_epoch
+from ..domain.plan import Action, Plan
+from ..domain.telemetry import Observations, Topology
 from .account_opinions import is_still_failing
 from .case import Case
 from .cluster_opinions import fails_now
 from .coverage import coverage
-from .objections import Objection, objections, overrule, starts_elsewhere
+from .leads import PROCESS_FAULTS, leads_without_changes
+from .metric_evidence import metric_evidence
+from .objections import Objection, objections, starts_elsewhere, with_objections
 from .opinions import Opinions, opinions
-from .preference import abstain, prefer
-from .signs import OF_THE_PROCESS, leads_without_changes
+from .preference import EVEN_ODDS, Rating, abstain, choose
 
 NAME = "detection"
-_LEAD_SECONDS = 600.0
-"""The time constant for reducing the weight of problems that began after the incident's first problem.
 
-A problem that began this many seconds after the first one keeps 1/e of its weight.
-"""
-_OWN_SYMPTOM, _PASSED_ON = 0.7, 0.35
-"""The weights of a service's latency or errors as evidence that the service itself is at fault.
-
-The second, lower weight applies if one of its dependencies has the same symptoms.
-"""
-_CLEAR = 0.6
+_MIN_STRENGTH = 0.1
+"""A resource or a lead that is weaker than this is noise, and does not count as a fault."""
+_LOCAL_SYMPTOM_WEIGHT = 0.7
+"""The weight of a service's latency or errors as evidence that the service itself is at fault. They show no cause."""
+_PROPAGATED_SYMPTOM_WEIGHT = 0.35
+"""The same weight if a dependency has symptoms too. It is halved, because either service may be at fault."""
+_MIN_FIRST_PROBLEM_SHARE = 0.6
 """A problem can count as the incident's first only if its strength is at least this share of the highest strength."""
-_REPORTED = 40
-_ATTACK_LOSS = 0.3
-"""The relative score penalty for a plan that acts on an attacked service without blocking the attack."""
+_RESOLVED_ALERTS_FACTOR = 0.5
+"""The share of its confidence that the agent keeps if all alerts have resolved, which contradicts the metrics."""
+_MAX_ANOMALIES = 40
+"""How many of the most abnormal metrics are reported. The limit bounds the size of the ledger event."""
+_MAX_CITED_EVIDENCE = 8
+"""How much of the evidence the vote cites, to keep the ballot readable."""
+_ONGOING_ANOMALY_WEIGHT = 3.0
+"""The evidence weight of a clear anomaly. It is higher than for other agents, because this one relies on anomalies."""
+_ENDED_ANOMALY_WEIGHT = -1.0
+"""The evidence weight of an anomaly that has ended, which speaks against acting."""
+
+_LAG_DECAY_SECONDS = 600.0
+"""A problem that began this long after the incident's first one keeps 1/e of its weight. It is probably an effect."""
+_UNBLOCKED_ATTACK_PENALTY = 0.3
+"""The relative score penalty for a plan that acts on an attacked service without blocking the attack.
+
+Capacity that is added for hostile requests costs money, and traffic that is rejected for everybody costs customers.
+"""
+_MIN_FIT_TO_RECOMMEND = 0.3
+"""Above this fit, the vote's reason says that an action can help. It affects only the wording."""
 
 
-class Trouble(Value):
-    """A service that has a problem of its own, or symptoms with an unknown cause.
+class Problem(Value):
+    """A fault in a service, or symptoms with an unknown cause.
 
     Attributes:
         strength: How clearly the service's own resources show the problem, in [0, 1].
@@ -59,141 +74,190 @@ class DetectionFindings(Value):
     """The anomalies and the unhealthy services that the detection agent found.
 
     Attributes:
-        real: The confidence that the symptoms are real and still present, in [0, 1].
+        ongoing: The confidence that the symptoms are real and still present, in [0, 1].
         series_read: The number of series that were read. If it is 0, only the cluster's state can be assessed.
     """
 
     anomalies: tuple[Anomaly, ...]
-    troubles: tuple[Trouble, ...]
-    real: float
+    problems: tuple[Problem, ...]
+    ongoing: float
     series_read: int
     evidence: tuple[Evidence, ...]
     confidence: float
-    in_cluster: Opinions = Opinions()
+    defect_opinions: Opinions = Opinions()
     objections: tuple[Objection, ...] = ()
 
 
 def examine(case: Case) -> DetectionFindings:
     """Find every abnormal metric, and the services whose own resources are abnormal."""
-    observations = case.observations
-    found = deviations_seen(observations)
-    strengths: dict[tuple[ServiceName, FaultKind], tuple[float, float]] = {}
-    for deviation in found:
-        if not (deviation.harmful and deviation.ongoing):
-            continue
-        service = deviation.series.service
-        callees = observations.topology.callees(service)
-        strength = own_strength(deviation) * (1.0 - waits_for_callee(deviation, found, callees))
-        fault = fault_shown(deviation, observations.topology.kind_of(service), found)
-        if strength < 0.1:
-            if not is_symptom(deviation):
-                continue
-            passed_on = any(d.series.service in callees and is_symptom(d) and d.harmful and d.ongoing for d in found)
-            strength, fault = (_PASSED_ON if passed_on else _OWN_SYMPTOM) * deviation.score, "unknown"
-        known = strengths.get((service, fault), (0.0, math.inf))
-        strengths[service, fault] = (max(known[0], strength), min(known[1], deviation.onset))
-    pointed = _leads(observations)
-    # CPU use without a known limit never looks used up, so an alert about it adds to what it shows.
-    busy = {key: strength for key, (strength, _) in strengths.items() if key[1] == "overload"}
-    for service, lead in pointed:
-        if lead.strength >= 0.1:
-            known = strengths.get((service, lead.fault), (0.0, math.inf))
-            together = sum(each.strength for at, each in pointed if (at, each.fault) == (service, lead.fault))
-            together += busy.get((service, lead.fault), 0.0)
-            strengths[service, lead.fault] = (max(known[0], min(1.0, together)), min(known[1], lead.onset))
-    most = max((strength for strength, _ in strengths.values()), default=0.0)
-    first = min((onset for strength, onset in strengths.values() if strength >= _CLEAR * most), default=0.0)
-    harm = max(harm_now(found, case.impact), max((lead.concern for _, lead in pointed), default=0.0))
-    firing = 1.0 if not case.alerts or any(alert.status == "firing" for alert in case.alerts) else 0.5
-    in_cluster = opinions(case, fails_now, is_still_failing)
+    telemetry = case.observations
+    deviations = deviations_seen(telemetry)
+    reported = deviations[:_MAX_ANOMALIES]
+    leads = _leads(telemetry)
+    defect_opinions = opinions(case, fails_now, is_still_failing)
+    metric_confidence = max((each.excursion.score for each in deviations), default=coverage(telemetry))
     return DetectionFindings(
-        anomalies=tuple(deviation.anomaly() for deviation in found[:_REPORTED]),
-        troubles=tuple(
-            Trouble(service=service, fault=fault, strength=min(1.0, strength), lag_seconds=max(0.0, onset - first))
-            for (service, fault), (strength, onset) in sorted(strengths.items(), key=lambda e: (-e[1][0], e[0]))
-        ),
-        real=harm * firing,
-        series_read=len(observations.metrics),
-        in_cluster=in_cluster,
-        objections=objections(observations, starts_elsewhere),
-        evidence=in_cluster.evidence
-        + tuple(
-            Evidence(
-                signal="metrics",
-                what=sentence(deviation),
-                when=from_epoch(deviation.onset),
-                service=deviation.series.service,
-                weight=3.0 * deviation.score if deviation.ongoing else -1.0,
-                provenance=observations.provenance_of("metrics", deviation.series.service),
-            )
-            for deviation in found[:_REPORTED]
-        ),
-        confidence=max(in_cluster.confidence, max((d.excursion.score for d in found), default=coverage(observations))),
+        anomalies=tuple(deviation.anomaly() for deviation in reported),
+        problems=_problems(deviations, leads, telemetry.topology),
+        ongoing=_ongoing(case, deviations, leads),
+        series_read=len(telemetry.metrics),
+        defect_opinions=defect_opinions,
+        objections=objections(telemetry, starts_elsewhere),
+        evidence=defect_opinions.evidence + tuple(_anomaly_evidence(each, telemetry) for each in reported),
+        confidence=max(defect_opinions.confidence, metric_confidence),
     )
 
 
-def _leads(observations: Observations) -> list[tuple[ServiceName, Lead]]:
+def judge(plans: tuple[Plan, ...], findings: DetectionFindings) -> Judgement:
+    """Score each plan by whether its target has a real, ongoing problem of a kind that the action can fix."""
+    if findings.series_read == 0 and not findings.defect_opinions.read:
+        return abstain(plans, "No metrics are available, so anomalies cannot be detected.")
+
+    def rate(plan: Plan, action: Action) -> Rating:
+        rating = with_objections(_rate_by_problems(plan, action, findings), action, findings.objections)
+        return findings.defect_opinions.rating_of(plan) or rating
+
+    return choose(
+        plans,
+        rate=rate,
+        reason_to_wait=_reason_to_wait(plans, findings),
+        confidence=findings.confidence,
+        evidence=findings.evidence[:_MAX_CITED_EVIDENCE],
+    )
+
+
+class _Indication(NamedTuple):
+    """One sign of a fault in a service. Its onset is in seconds since the epoch."""
+
+    service: ServiceName
+    fault: FaultKind
+    strength: float
+    onset: float
+
+
+_ServiceLead = tuple[ServiceName, Lead]
+"""A lead and a service that it concerns, which is not always the lead's own."""
+
+
+def _leads(telemetry: Observations) -> list[_ServiceLead]:
     """Return the suspected faults of each service, based only on metrics and logs.
 
     An attack is also listed for the edge services. Reported changes, such as deployments, are ignored, because an
     announced change does not make an anomaly normal.
     """
-    pointed: list[tuple[ServiceName, Lead]] = []
-    for lead in leads_without_changes(observations).leads:
-        pointed.append((lead.service, lead))
+    edges = [service.name for service in telemetry.topology.services if service.kind == "edge"]
+    leads: list[_ServiceLead] = []
+    for lead in leads_without_changes(telemetry).leads:
+        leads.append((lead.service, lead))
         if lead.fault == "attack_traffic":
-            edges = [s.name for s in observations.topology.services if s.kind == "edge" and s.name != lead.service]
-            pointed.extend((edge, lead) for edge in edges)
-    if release := blamed_release(observations):
+            leads.extend((edge, lead) for edge in edges if edge != lead.service)
+    if release := blamed_release(telemetry):
         # This is measured too: the release only says which instances to compare, and when.
         clue = replace((*release.differences, *release.aftermath)[0], strength=release.certainty)
-        pointed.append(
-            (release.service, Lead(release.service, "bad_deploy", release.onset, (clue,), release.certainty))
-        )
-    return pointed
+        leads.append((release.service, Lead(release.service, "bad_deploy", release.onset, (clue,), release.certainty)))
+    return leads
 
 
-def judge(plans: tuple[Plan, ...], findings: DetectionFindings) -> Judgement:
-    """Score each plan by whether its target has a real, ongoing problem of a kind that the action can fix."""
-    if findings.series_read == 0 and not findings.in_cluster.read:
-        return abstain(plans, "No metrics are available, so anomalies cannot be detected.")
-    catalogue = load_catalogue()
-    hostile = {t.service: t.strength for t in findings.troubles if t.fault == "attack_traffic"}
-    scores: dict[Digest, float] = {}
-    why: dict[Digest, str] = {}
-    for plan in plans:
-        if plan.action is None:
-            continue
-        target, addresses = plan.action.target, catalogue[plan.action.name].addresses
-        noun = catalogue[plan.action.name].noun
-        # A bad release, a hang and a leak often show only as symptoms, and a bad release also as a stopped service.
-        if "bad_deploy" in addresses:
-            addresses = (*addresses, "unknown", "service_down")
-        elif plan.action.name == "restart" and plan.addresses in OF_THE_PROCESS:
-            addresses = (*addresses, "unknown")
-        fits = [
-            trouble.strength * math.exp(-trouble.lag_seconds / _LEAD_SECONDS)
-            for trouble in findings.troubles
-            if trouble.service == target and trouble.fault in addresses
-        ]
-        fit = max(fits, default=0.0)
-        if target in hostile and plan.action.name != "block_sources":
-            # Capacity added for hostile requests, or traffic rejected for everybody, costs customers.
-            fit *= 1.0 - _ATTACK_LOSS * hostile[target]
-        scores[plan.digest] = findings.real * fit
-        why[plan.digest] = (
-            f"{noun} can fix the kind of anomaly found in {target}."
-            if fit > 0.3
-            else f"{noun} is unlikely to fix anything in {target}."
+def _problems(deviations: tuple[Deviation, ...], leads: list[_ServiceLead], topology: Topology) -> tuple[Problem, ...]:
+    """Return one problem for each service and kind of fault, with the strongest first."""
+    from_metrics = [each for deviation in deviations if (each := _indicated_by(deviation, deviations, topology))]
+    merged = _merged([*from_metrics, *_indicated_by_leads(leads, from_metrics)])
+    strongest = max((each.strength for each in merged), default=0.0)
+    clear = [each for each in merged if each.strength >= _MIN_FIRST_PROBLEM_SHARE * strongest]
+    first_onset = min((each.onset for each in clear), default=0.0)
+    return tuple(
+        Problem(
+            service=each.service,
+            fault=each.fault,
+            strength=min(1.0, each.strength),
+            lag_seconds=max(0.0, each.onset - first_onset),
         )
-    overrule(plans, findings.objections, scores, why)
-    findings.in_cluster.apply(plans, scores, why)
-    for plan in plans:
-        if plan.action is None:
-            scores[plan.digest] = 1.0 - max(scores.values(), default=0.0)
-            why[plan.digest] = findings.in_cluster.objection(plans) or (
-                "The symptoms have ended or no longer affect anyone."
-                if findings.real < 0.5 and findings.series_read and not findings.in_cluster.every
-                else "None of the plans acts where the problem started."
-            )
-    return prefer(plans, scores, findings.confidence, why, tuple(e.reference() for e in findings.evidence[:8]))
+        for each in sorted(merged, key=lambda each: (-each.strength, each.service, each.fault))
+    )
+
+
+def _indicated_by(deviation: Deviation, deviations: tuple[Deviation, ...], topology: Topology) -> _Indication | None:
+    """Return the fault that a deviation shows in its service, or None if it shows none."""
+    if not deviation.harmful_now:
+        return None
+    service = deviation.series.service
+    callees = topology.callees(service)
+    strength = own_strength(deviation) * (1.0 - waits_for_callee(deviation, deviations, callees))
+    if strength >= _MIN_STRENGTH:
+        fault = fault_shown(deviation, topology.kind_of(service), deviations)
+        return _Indication(service, fault, strength, deviation.onset)
+    if not is_symptom(deviation):
+        return None
+    is_propagated = any(each.series.service in callees and is_symptom(each) and each.harmful_now for each in deviations)
+    weight = _PROPAGATED_SYMPTOM_WEIGHT if is_propagated else _LOCAL_SYMPTOM_WEIGHT
+    return _Indication(service, "unknown", weight * deviation.score, deviation.onset)
+
+
+def _indicated_by_leads(leads: list[_ServiceLead], from_metrics: list[_Indication]) -> list[_Indication]:
+    """Return the faults that leads show. The strengths of several leads for the same fault add up."""
+    totals: dict[tuple[ServiceName, FaultKind], float] = {}
+    for service, lead in leads:
+        totals[service, lead.fault] = totals.get((service, lead.fault), 0.0) + lead.strength
+    # CPU usage without a known limit never looks exhausted, so an alert about it adds to what the metric shows.
+    for each in _merged(from_metrics):
+        if each.fault == "overload":
+            totals[each.service, each.fault] = totals.get((each.service, each.fault), 0.0) + each.strength
+    return [
+        _Indication(service, lead.fault, min(1.0, totals[service, lead.fault]), lead.onset)
+        for service, lead in leads
+        if lead.strength >= _MIN_STRENGTH
+    ]
+
+
+def _merged(indications: list[_Indication]) -> list[_Indication]:
+    """Merge the indications of the same fault in a service, keeping the highest strength and the earliest onset."""
+    merged: dict[tuple[ServiceName, FaultKind], _Indication] = {}
+    for each in indications:
+        earlier = merged.get((each.service, each.fault), each)
+        merged[each.service, each.fault] = each._replace(
+            strength=max(earlier.strength, each.strength), onset=min(earlier.onset, each.onset)
+        )
+    return list(merged.values())
+
+
+def _ongoing(case: Case, deviations: tuple[Deviation, ...], leads: list[_ServiceLead]) -> float:
+    impact = max([harm_now(deviations, case.impact), *(lead.concern for _, lead in leads)])
+    is_firing = not case.alerts or any(alert.status == "firing" for alert in case.alerts)
+    return impact if is_firing else impact * _RESOLVED_ALERTS_FACTOR
+
+
+def _anomaly_evidence(deviation: Deviation, telemetry: Observations) -> Evidence:
+    weight = _ONGOING_ANOMALY_WEIGHT * deviation.score if deviation.ongoing else _ENDED_ANOMALY_WEIGHT
+    return metric_evidence(deviation, telemetry, weight)
+
+
+def _rate_by_problems(plan: Plan, action: Action, findings: DetectionFindings) -> Rating:
+    spec = load_catalogue()[action.name]
+    problems = {each.fault: each for each in findings.problems if each.service == action.target}
+    fixable = [problems[fault] for fault in _faults_fixed(plan, action, spec.addresses) if fault in problems]
+    fit = max((each.strength * math.exp(-each.lag_seconds / _LAG_DECAY_SECONDS) for each in fixable), default=0.0)
+    if "attack_traffic" in problems and action.name != "block_sources":
+        fit *= 1.0 - _UNBLOCKED_ATTACK_PENALTY * problems["attack_traffic"].strength
+    if fit > _MIN_FIT_TO_RECOMMEND:
+        return Rating(findings.ongoing * fit, f"{spec.noun} can fix the kind of anomaly found in {action.target}.")
+    return Rating(findings.ongoing * fit, f"{spec.noun} is unlikely to fix anything in {action.target}.")
+
+
+def _faults_fixed(plan: Plan, action: Action, addresses: tuple[FaultKind, ...]) -> tuple[FaultKind, ...]:
+    """Return the faults that an action addresses, and the ways in which they can appear in metrics.
+
+    A bad release, a hang and a leak often show only as symptoms. A bad release can also show as a stopped service.
+    """
+    if "bad_deploy" in addresses:
+        return (*addresses, "unknown", "service_down")
+    if action.name == "restart" and plan.addresses in PROCESS_FAULTS:
+        return (*addresses, "unknown")
+    return addresses
+
+
+def _reason_to_wait(plans: tuple[Plan, ...], findings: DetectionFindings) -> str:
+    if objection := findings.defect_opinions.objection(plans):
+        return objection
+    if findings.ongoing < EVEN_ODDS and findings.series_read and not findings.defect_opinions.every:
+        return "The symptoms have ended or no longer affect anyone."
+    return "None of the plans acts where the problem started."

@@ -11,11 +11,11 @@ from ..analysis.forecast.burn_rate import Objective, burn_rate
 from ..analysis.meaning.metric_kinds import meaning_of
 from ..domain.telemetry import MetricSeries, from_epoch
 
-ASSUMED = Objective()
+ASSUMED_SLO = Objective()
 """The default SLO of 99.9% over 30 days, taken from the example in the SRE Workbook."""
 
 
-def budget_told(series: MetricSeries, now: datetime) -> str:
+def budget_outlook(series: MetricSeries, now: datetime) -> str:
     """Describe when the error budget will run out.
 
     Return an empty string unless the series is an error ratio with a high burn rate.
@@ -24,25 +24,28 @@ def budget_told(series: MetricSeries, now: datetime) -> str:
     times, values = clean(series.timestamps, series.values)
     if meaning.kind != "errors" or meaning.resource != "none" or values.size == 0:
         return ""
-    whole = meaning.capacity(series.unit, float(values.max()))
-    if whole is None:
+    full_scale = meaning.capacity(series.unit, float(values.max()))
+    if full_scale is None:
         return ""
-    burn = burn_rate(times, values / whole, ASSUMED, until=now.timestamp())
+    burn = burn_rate(times, values / full_scale, ASSUMED_SLO, until=now.timestamp())
     if burn is None or burn.exhaustion is None or burn.fastest is None or not burn.fastest.pair.pages:
         return ""
-    burning, windows, end = burn.fastest, burn.fastest.pair, burn.exhaustion
-    said = (
-        f"The error budget burned {burning.short:.0f} times as fast as allowed in the last "
-        f"{_span(windows.short_seconds)}, and {burning.long:.0f} times as fast in the last "
-        f"{_span(windows.long_seconds)}, assuming an SLO of {ASSUMED.share:.1%} over {_span(ASSUMED.period_seconds)}."
+    rate = burn.fastest
+    windows = rate.pair
+    end = burn.exhaustion
+    description = (
+        f"The error budget burned {rate.short:.0f} times as fast as allowed in the last "
+        f"{_span(windows.short_seconds)}, and {rate.long:.0f} times as fast in the last "
+        f"{_span(windows.long_seconds)}, assuming an SLO of {ASSUMED_SLO.share:.1%} over "
+        f"{_span(ASSUMED_SLO.period_seconds)}."
     )
     if end.seconds is None:
-        return f"{said} The budget is not expected to run out."
+        return f"{description} The budget is not expected to run out."
     if end.seconds == 0.0:
-        return f"{said} The budget is used up."
+        return f"{description} The budget is used up."
     latest = f"to {_moment(burn.at, end.latest)}" if end.latest is not None else "or later"
     return (
-        f"{said} The budget will run out by {_moment(burn.at, end.seconds)} UTC "
+        f"{description} The budget will run out by {_moment(burn.at, end.seconds)} UTC "
         f"(80% interval: {_moment(burn.at, end.earliest or 0.0)} {latest})."
     )
 

@@ -16,15 +16,28 @@ from ..domain.times import IncidentTimes, NamedTime, is_response
 from .alert_history import Firing, around_start, counted_names
 from .event_text import closing_of, event_text, is_closure
 
-MOST_KEY_EVENTS = 12
+MAX_KEY_EVENTS = 12
 """The maximum number of key events, chosen so that the longest postmortem fits on two pages."""
 _RANKS: dict[EventKind, int] = {
-    "action.received": 2, "action.refused": 2, "action.unknown": 2,
-    "rollback.received": 2, "rollback.refused": 2, "rollback.unknown": 2,
-    "diagnosis.made": 3, "incident.status_changed": 3, "approval.answered": 3, "order.given": 3,
-    "check.judged": 4, "plan.edited": 4, "quorum.reached": 4, "quorum.failed": 4,
-    "round.opened": 5, "incident.edited": 5, "incident.taken": 5, "hint.given": 6,
-}  # fmt: skip
+    "action.received": 2,
+    "action.refused": 2,
+    "action.unknown": 2,
+    "rollback.received": 2,
+    "rollback.refused": 2,
+    "rollback.unknown": 2,
+    "diagnosis.made": 3,
+    "incident.status_changed": 3,
+    "approval.answered": 3,
+    "order.given": 3,
+    "check.judged": 4,
+    "plan.edited": 4,
+    "quorum.reached": 4,
+    "quorum.failed": 4,
+    "round.opened": 5,
+    "incident.edited": 5,
+    "incident.taken": 5,
+    "hint.given": 6,
+}
 """The kinds of event that can be key events, each with a rank.
 
 If there are too many key events, the events with the highest rank number are dropped first.
@@ -42,7 +55,7 @@ class KeyEvent(NamedTuple):
 
 
 def key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firing]) -> list[KeyEvent]:
-    """Return up to `MOST_KEY_EVENTS` key events, oldest first.
+    """Return up to `MAX_KEY_EVENTS` key events, oldest first.
 
     Their text includes external input and must be escaped.
     """
@@ -51,24 +64,37 @@ def key_events(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Fi
     rows = [KeyEvent(each.at, _moment(each, response, end), each.label) for each in times.moments()]
     if end and is_closure(end):
         rows = [row._replace(label="Closed") if row.label == "Resolved" else row for row in rows]
-    rows += _later_alerts(around_start(record, alerts)[1])
-    merged: dict[str, KeyEvent] = {}
-    for event in record.of_kind(*_RANKS):
-        if event is not response and event is not end and (words := _words(event, record)):
-            first = merged.get(words) or KeyEvent(event.occurred_at, words, rank=_RANKS[event.kind], times=0)
-            # A diagnosis that stays the same is no new event.
-            merged[words] = first._replace(times=1 if event.kind == "diagnosis.made" else first.times + 1)
-    kept = sorted(merged.values(), key=lambda row: (row.rank, -row.at.timestamp()))[: MOST_KEY_EVENTS - len(rows)]
-    rows += (row for row in merged.values() if row in kept)
+    _, alerts_since_start = around_start(record, alerts)
+    rows += _later_alerts(alerts_since_start)
+    other_events = [event for event in record.of_kind(*_RANKS) if event is not response and event is not end]
+    candidates = _merge_repeats(other_events, record)
+    most_important = sorted(candidates, key=lambda row: (row.rank, -row.at.timestamp()))[: MAX_KEY_EVENTS - len(rows)]
+    rows += [row for row in candidates if row in most_important]
     return sorted(rows, key=lambda row: (row.at, row.label in ("Recovered", "Resolved", "Closed", "Handed over")))
+
+
+def _merge_repeats(events: Sequence[Event], record: IncidentRecord) -> list[KeyEvent]:
+    """Return one row for each distinct description, with its first time and the number of repeats."""
+    rows: dict[str, KeyEvent] = {}
+    for event in events:
+        words = _words(event, record)
+        if not words:
+            continue
+        if words not in rows:
+            rows[words] = KeyEvent(event.occurred_at, words, rank=_RANKS[event.kind])
+        elif event.kind != "diagnosis.made":  # a diagnosis that stays the same is not a new event
+            rows[words] = rows[words]._replace(times=rows[words].times + 1)
+    return list(rows.values())
 
 
 def _moment(moment: NamedTime, response: Event | None, end: Event | None) -> str:
     if moment.label == "Acknowledged" and response is not None:
         return event_text(response).title
     if moment.label == "Resolved" and end is not None:
-        said = event_text(end)
-        return said.title if closing_of(end) else said.detail.removesuffix(".") or said.title
+        description = event_text(end)
+        if closing_of(end):
+            return description.title
+        return description.detail.removesuffix(".") or description.title
     return moment.meaning.capitalize()
 
 
@@ -88,18 +114,12 @@ def _words(event: Event, record: IncidentRecord) -> str:
     payload = event.payload
     match event.kind:
         case "diagnosis.made":
-            diagnosis = Diagnosis.model_validate(payload)
-            if diagnosis.place:
-                return place_text(diagnosis.place, ended=True)
-            if diagnosis.cause is None:
-                return "The agents found no root cause"
-            return f"Root cause {diagnosis.verdict}: {cause_words(diagnosis.cause)}"
+            return _diagnosis_words(Diagnosis.model_validate(payload))
         case "round.opened":
             is_again = payload["why"] == "renewed" and coded_reason(event.kind, payload).code != "after_closing"
             return "The agents investigated again" if is_again else ""
-        case "quorum.reached" if certificate := (tally := Tally.model_validate(payload)).certificate:
-            agreed = f"{len(tally.votes[certificate.plan_digest])} of {certificate.rule.n} agents agree"
-            return f"{agreed}: {event_text(event, record.all_plans).detail}"
+        case "quorum.reached":
+            return _agreement_words(event, record)
         case "check.judged" if payload["met"]:
             return ""
         case "incident.edited" if event.actor == PAGER or payload["field"] != "severity":
@@ -112,3 +132,20 @@ def _words(event: Event, record: IncidentRecord) -> str:
             return ""
         case _:
             return event_text(event, record.all_plans).title
+
+
+def _diagnosis_words(diagnosis: Diagnosis) -> str:
+    if diagnosis.place:
+        return place_text(diagnosis.place, ended=True)
+    if diagnosis.cause is None:
+        return "The agents found no root cause"
+    return f"Root cause {diagnosis.verdict}: {cause_words(diagnosis.cause)}"
+
+
+def _agreement_words(event: Event, record: IncidentRecord) -> str:
+    description = event_text(event, record.all_plans)
+    tally = Tally.model_validate(event.payload)
+    if tally.certificate is None:
+        return description.title
+    votes = tally.votes[tally.certificate.plan_digest]
+    return f"{len(votes)} of {tally.certificate.rule.n} agents agree: {description.detail}"

@@ -1,6 +1,6 @@
-"""Lets four agents object to an action, each by putting its own question to the facts.
+"""Lets four agents object to an action, each by putting its own question to the observations.
 
-The facts are plain observations. The agents see neither the walk from the alerts nor the ranking of causes.
+The agents see neither the walk from the alerts nor the ranking of causes.
 """
 
 from collections.abc import Callable, Iterable
@@ -8,14 +8,22 @@ from collections.abc import Callable, Iterable
 from ..actions.catalogue import load_catalogue
 from ..analysis.observations import Observation, observation_kind
 from ..analysis.root_cause.reading import IncidentReading, reading_of
-from ..domain.base import Digest, ServiceName, Value
-from ..domain.plan import ActionName, Plan
+from ..domain.base import ServiceName, Value
+from ..domain.plan import Action, ActionName
 from ..domain.telemetry import Observations
+from .preference import Rating
 
-_CLEAR = 0.7
-_OVERRULED = 0.2
-"""The factor by which an objection lowers the score of a plan."""
-_MORE_LOAD: tuple[ActionName, ...] = ("raise_pool", "scale_out")
+_MIN_CLEAR_STRENGTH = 0.7
+"""The strength from which an observation justifies an objection. An objection can block a fix, so this is high."""
+_MIN_BLOCKED_STRENGTH = 0.8 * _MIN_CLEAR_STRENGTH
+"""The same for a blocked component. It is lower, because more load would make that problem worse."""
+_OBJECTION_FACTOR = 0.2
+"""The share of its score that a plan keeps after an objection. Doing nothing then scores higher than the plan."""
+_BLOCKED_KINDS = ("locked", "hung", "stalled", "scans")
+"""The kinds of observation in which a component cannot take on more work."""
+_ADD_LOAD: tuple[ActionName, ...] = ("raise_pool", "scale_out")
+_INDEPENDENT_OF_FAULT: tuple[ActionName, ...] = ("rollback", "revoke_credentials", "block_sources", "raise_memory")
+"""The actions that remove what led to a fault, whatever its kind is."""
 
 
 class Objection(Value):
@@ -29,61 +37,64 @@ class Objection(Value):
 Question = Callable[[Observation, IncidentReading], Iterable[Objection]]
 
 
-def objections(observations: Observations, question: Question) -> tuple[Objection, ...]:
-    """Put a question to each fact."""
-    reading = reading_of(observations)
-    return tuple(each for fact in reading.observations for each in question(fact, reading))
+def objections(telemetry: Observations, question: Question) -> tuple[Objection, ...]:
+    """Return the objections that an agent's question raises, for all observations."""
+    reading = reading_of(telemetry)
+    return tuple(objection for observation in reading.observations for objection in question(observation, reading))
 
 
-def overrule(
-    plans: Iterable[Plan], found: Iterable[Objection], scores: dict[Digest, float], why: dict[Digest, str]
-) -> None:
-    """Lower the score of each plan that meets an objection, and give that as the reason."""
-    reasons = {(name, each.target): each.reason for each in reversed(tuple(found)) for name in each.actions}
-    for plan in plans:
-        if plan.action is not None and (reason := reasons.get((plan.action.name, plan.action.target))):
-            scores[plan.digest], why[plan.digest] = _OVERRULED * scores[plan.digest], reason
+def with_objections(rating: Rating, action: Action, raised: Iterable[Objection]) -> Rating:
+    """Lower an action's rating if there is an objection to it, and give the first objection as the reason."""
+    for objection in raised:
+        if objection.target == action.target and action.name in objection.actions:
+            return Rating(_OBJECTION_FACTOR * rating.score, objection.reason)
+    return rating
 
 
-def starts_elsewhere(fact: Observation, reading: IncidentReading) -> Iterable[Objection]:
+def starts_elsewhere(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
     """Object to acting on the callers of a component that clearly fails by itself. Detection asks this."""
-    failing = {each.about for each in reading.observations if _is_clear(each)}
-    callers = set(reading.graph.dependents(fact.about)) - failing if _is_clear(fact) else ()
-    actions: tuple[ActionName, ...] = ("restart", "failover", *_MORE_LOAD)
-    return [
-        Objection(target=name, actions=actions, reason=_said("The problem starts elsewhere", fact))
-        for name in sorted(callers)
-    ]
-
-
-def adds_load(fact: Observation, reading: IncidentReading) -> Iterable[Objection]:
-    """Object to sending more work to a dependency that is blocked. Prediction asks this."""
-    is_blocked = fact.kind in ("locked", "hung", "stalled", "scans") and fact.strength >= _CLEAR * 0.8
-    reason = _said("More requests would only wait too", fact)
-    names = (fact.about, *reading.graph.dependents(fact.about)) if is_blocked else ()
-    return [Objection(target=name, actions=_MORE_LOAD, reason=reason) for name in names]
-
-
-def cannot_cure(fact: Observation, reading: IncidentReading) -> Iterable[Objection]:
-    """Object to the actions that cannot remove a component's clearest fault. Resolution asks this."""
-    if not _is_clear(fact) or fact is not next(each for each in reading.observations if each.about == fact.about):
+    if not _is_clear(observation):
         return []
-    kinds, specs = set(observation_kind(fact.kind).faults), load_catalogue().proposed
-    # A rollback or new credentials remove what led to a fault, whatever its kind is.
-    others = (name for name in specs if name not in ("rollback", "revoke_credentials", "block_sources", "raise_memory"))
-    useless = tuple(name for name in others if kinds.isdisjoint(specs[name].addresses))
-    return [Objection(target=fact.about, actions=useless, reason=_said("This would not remove the fault", fact))]
+    failing = {each.about for each in reading.observations if _is_clear(each)}
+    callers = set(reading.graph.dependents(observation.about)) - failing
+    actions: tuple[ActionName, ...] = ("restart", "failover", *_ADD_LOAD)
+    reason = f"The problem starts elsewhere: {observation.claim}."
+    return [Objection(target=caller, actions=actions, reason=reason) for caller in sorted(callers)]
 
 
-def nobody_notices(fact: Observation, _: IncidentReading) -> Iterable[Objection]:
+def adds_load(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
+    """Object to sending more work to a dependency that is blocked. Prediction asks this."""
+    if observation.kind not in _BLOCKED_KINDS or observation.strength < _MIN_BLOCKED_STRENGTH:
+        return []
+    targets = (observation.about, *reading.graph.dependents(observation.about))
+    reason = f"More requests would only wait too: {observation.claim}."
+    return [Objection(target=target, actions=_ADD_LOAD, reason=reason) for target in targets]
+
+
+def cannot_cure(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
+    """Object to the actions that cannot remove a component's clearest fault. Resolution asks this."""
+    if not _is_clear(observation):
+        return []
+    clearest = next(each for each in reading.observations if each.about == observation.about)
+    if observation is not clearest:
+        return []
+    faults = set(observation_kind(observation.kind).faults)
+    useless = tuple(
+        name
+        for name, spec in load_catalogue().proposed.items()
+        if name not in _INDEPENDENT_OF_FAULT and faults.isdisjoint(spec.addresses)
+    )
+    reason = f"This would not remove the fault: {observation.claim}."
+    return [Objection(target=observation.about, actions=useless, reason=reason)]
+
+
+def nobody_notices(observation: Observation, _: IncidentReading) -> Iterable[Objection]:
     """Object to disturbing a component that only its monitoring has lost. Communication asks this."""
-    reason = _said("Users are not affected", fact)
-    return [Objection(target=fact.about, actions=("restart", "failover"), reason=reason)] * (fact.kind == "unmonitored")
+    if observation.kind != "unmonitored":
+        return []
+    reason = f"Users are not affected: {observation.claim}."
+    return [Objection(target=observation.about, actions=("restart", "failover"), reason=reason)]
 
 
-def _is_clear(fact: Observation) -> bool:
-    return fact.strength >= _CLEAR and fact.is_placed and not fact.is_effect
-
-
-def _said(objection: str, fact: Observation) -> str:
-    return f"{objection}: {fact.claim}."
+def _is_clear(observation: Observation) -> bool:
+    return observation.strength >= _MIN_CLEAR_STRENGTH and observation.is_placed and not observation.is_effect

@@ -4,22 +4,26 @@ The agents share the list of defects. They do not see the diagnosis, which ranks
 """
 
 from collections.abc import Callable, Iterable
+from datetime import datetime
 
 from ..analysis.call_graph import call_graph
-from ..domain.base import Digest, Value
+from ..domain.base import ServiceName, Value
 from ..domain.findings import Cure, Defect, Evidence
 from ..domain.plan import Plan
-from ..domain.telemetry import Signal
+from ..domain.telemetry import Observations, Signal
 from .case import Case
 from .cures import DOUBTFUL, SHOWN, cure_for, cures, defects_seen
+from .preference import EVEN_ODDS, Rating
 from .workloads import Running, running
 
-_MOST_DEFECTS = 20
+_MAX_DEFECTS = 20
 """The maximum number of defects to assess. Defects in alerting services and their dependencies come first."""
+_WEIGHT_PER_SCORE = 4.0
+"""Converts a score to an evidence weight, so that a certain answer weighs as much as a clearly abnormal metric."""
 
-Question = Callable[[Defect, Running, Case], tuple[float, str]]
+Question = Callable[[Defect, Running, Case], Rating]
 """A function that returns the score of a Kubernetes defect's fix and a sentence that explains the score."""
-AccountQuestion = Callable[[Defect, Cure, Case], tuple[float, str]]
+AccountQuestion = Callable[[Defect, Cure, Case], Rating]
 """The same for one cure of a defect in an AWS account."""
 
 
@@ -54,45 +58,60 @@ class Opinions(Value):
         """The agent's confidence when that state is its only evidence."""
         return SHOWN if self.every else 0.0
 
-    def on(self, plan: Plan) -> Opinion | None:
-        """Return the opinion about a plan, or None if the plan does not fix any defect."""
-        return next((each for each in self.every if each.cure == plan.cure and cures(plan, each.defect)), None)
+    def rating_of(self, plan: Plan) -> Rating | None:
+        """Return the agent's rating of a plan that fixes a defect, or None if the plan does not fix any.
 
-    def apply(self, plans: Iterable[Plan], scores: dict[Digest, float], why: dict[Digest, str]) -> None:
-        """Replace the score and reason of each plan that fixes a defect with the agent's opinion about that fix.
-
-        The opinion takes precedence, because the state of the resources is more direct evidence than metrics.
+        It takes precedence over other ratings, because the state of the resources is more direct evidence than metrics.
         """
-        for plan in plans:
-            if opinion := self.on(plan):
-                scores[plan.digest], why[plan.digest] = opinion.score, opinion.evidence.what
+        for opinion in self.every:
+            if opinion.cure == plan.cure and cures(plan, opinion.defect):
+                return Rating(opinion.score, opinion.evidence.what)
+        return None
 
     def objection(self, plans: Iterable[Plan]) -> str:
         """Return evidence against a proposed fix, to justify doing nothing. Return an empty string if there is none."""
-        return next((each.evidence.what for each in map(self.on, plans) if each and each.score <= DOUBTFUL), "")
+        for plan in plans:
+            rating = self.rating_of(plan)
+            if rating is not None and rating.score <= DOUBTFUL:
+                return rating.reason
+        return ""
 
 
 def opinions(case: Case, of_cluster: Question, of_account: AccountQuestion) -> Opinions:
     """Score each defect that an action can fix, using the given questions."""
-    observations = case.observations
-    if not observations.clusters and not observations.accounts:
+    telemetry = case.observations
+    if not telemetry.clusters and not telemetry.accounts:
         return Opinions()
-    graph, alerting = call_graph(observations), case.incident.services
-    near = {each for service in alerting for each in (service, *graph.dependencies(service))}
-    is_far = {each: near.isdisjoint((each.service, *each.affected)) for each in defects_seen(observations)}
+    graph = call_graph(telemetry)
+    nearby = {each for service in case.incident.services for each in (service, *graph.dependencies(service))}
 
-    def opinion(defect: Defect, cure: Cure | None, score: float, what: str) -> Opinion:
+    def is_near(defect: Defect) -> bool:
+        return not nearby.isdisjoint((defect.service, *defect.affected))
+
+    def opinion(defect: Defect, cure: Cure | None, rating: Rating) -> Opinion:
         signal: Signal = "account" if cure else "cluster"
-        evidence = Evidence(
-            signal=signal, what=what, when=defect.since, service=defect.service, weight=4.0 * (score - 0.5),
-            provenance=observations.provenance_of(signal, defect.service),
-        )  # fmt: skip
-        return Opinion(defect=defect, cure=cure, score=score, evidence=evidence, is_near=not is_far[defect])
+        evidence = rating_evidence(rating, telemetry, signal=signal, service=defect.service, when=defect.since)
+        return Opinion(defect=defect, cure=cure, score=rating.score, evidence=evidence, is_near=is_near(defect))
 
-    found: list[Opinion] = []
-    for defect in sorted(filter(cure_for, is_far), key=lambda each: is_far[each])[:_MOST_DEFECTS]:
+    fixable = dict.fromkeys(defect for defect in defects_seen(telemetry) if cure_for(defect))
+    every: list[Opinion] = []
+    for defect in sorted(fixable, key=is_near, reverse=True)[:_MAX_DEFECTS]:
         if defect.account:
-            found += (opinion(defect, cure, *of_account(defect, cure, case)) for cure in defect.cures)
-        elif target := running(observations.clusters, defect.service):
-            found.append(opinion(defect, None, *of_cluster(defect, target, case)))
-    return Opinions(read=True, every=tuple(found))
+            every += [opinion(defect, cure, of_account(defect, cure, case)) for cure in defect.cures]
+        elif target := running(telemetry.clusters, defect.service):
+            every.append(opinion(defect, None, of_cluster(defect, target, case)))
+    return Opinions(read=True, every=tuple(every))
+
+
+def rating_evidence(
+    rating: Rating, telemetry: Observations, *, signal: Signal, service: ServiceName, when: datetime
+) -> Evidence:
+    """Return the reason for a rating as evidence. A score below even odds gives evidence against the fix."""
+    return Evidence(
+        signal=signal,
+        what=rating.reason,
+        when=when,
+        service=service,
+        weight=_WEIGHT_PER_SCORE * (rating.score - EVEN_ODDS),
+        provenance=telemetry.provenance_of(signal, service),
+    )

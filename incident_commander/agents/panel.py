@@ -15,6 +15,8 @@ from .sharing import MethodJudgement, reconsider
 
 REMEMBERING: frozenset[Voter] = frozenset(("diagnosis", "resolution"))
 """The agents that use past incidents. There are only two, so they cannot form a quorum even if both are misled."""
+_MAX_ERROR_CHARACTERS = 500
+"""How much of a failed agent's error is stored in the ledger. A validation error can quote its whole input."""
 
 Judged = tuple[Judgement, tuple[Evidence, ...]]
 """A judgement and the observations that it references."""
@@ -44,9 +46,9 @@ def votes(case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence] | No
     """
     if shared is None or case.incident.risk:
         return tuple(_cast(voter, case, plans) for voter in VOTERS)
-    first = _readings(case, plans)
-    others = first if case.recalled == NOTHING_RECALLED else _readings(_without_memory(case), plans)
-    return tuple(_recast(each, plans, first if each in REMEMBERING else others, shared) for each in VOTERS)
+    first = _first_votes(case, plans)
+    without_memory = first if case.recalled == NOTHING_RECALLED else _first_votes(_without_memory(case), plans)
+    return tuple(_recast(each, plans, first if each in REMEMBERING else without_memory, shared) for each in VOTERS)
 
 
 def vote(voter: Voter, case: Case, plans: tuple[Plan, ...], shared: Collection[Evidence] | None = None) -> Vote:
@@ -56,8 +58,8 @@ def vote(voter: Voter, case: Case, plans: tuple[Plan, ...], shared: Collection[E
     """
     if shared is None or case.incident.risk:  # the fix of a risk can wait, so no agent withdraws an objection
         return _cast(voter, case, plans)
-    own = case if voter in REMEMBERING else _without_memory(case)
-    return _recast(voter, plans, _readings(own, plans), shared)
+    own_case = case if voter in REMEMBERING else _without_memory(case)
+    return _recast(voter, plans, _first_votes(own_case, plans), shared)
 
 
 def _without_memory(case: Case) -> Case:
@@ -65,18 +67,18 @@ def _without_memory(case: Case) -> Case:
     return replace(case, recalled=NOTHING_RECALLED)
 
 
-def _readings(case: Case, plans: tuple[Plan, ...]) -> dict[Voter, Vote]:
+def _first_votes(case: Case, plans: tuple[Plan, ...]) -> dict[Voter, Vote]:
     """Return the vote that each agent's method produces for a case."""
     return {voter: _cast(voter, case, plans) for voter in VOTERS}
 
 
 def _judged(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
     """Return an agent's judgement and the observations that it references."""
-    judgement, found = _found(voter, case, plans)
-    return judgement, tuple(each for each in found if each.reference() in judgement.evidence)
+    judgement, evidence = _examine_and_judge(voter, case, plans)
+    return judgement, tuple(each for each in evidence if each.reference() in judgement.evidence)
 
 
-def _found(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
+def _examine_and_judge(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
     """Return an agent's judgement and all the evidence that the agent found."""
     if case.incident.risk is not None:
         return risk_opinions.judge(voter, case.incident.risk, case, plans)
@@ -94,8 +96,8 @@ def _found(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Judged:
             examined = resolution.examine(case)
             return resolution.judge(plans, examined), examined.evidence
         case "communication":
-            felt = communication.examine(case)
-            return communication.judge(plans, felt), felt.evidence
+            assessed = communication.examine(case)
+            return communication.judge(plans, assessed), assessed.evidence
 
 
 def _cast(voter: Voter, case: Case, plans: tuple[Plan, ...]) -> Vote:
@@ -110,19 +112,23 @@ def _recast(voter: Voter, plans: tuple[Plan, ...], first: Mapping[Voter, Vote], 
     """
     if first[voter].judgement is None:
         return first[voter]
-    readings = {
+    judgements = {
         each: MethodJudgement(vote.judgement, vote.cited) for each, vote in first.items() if vote.judgement is not None
     }
-    return _timed(voter, lambda: reconsider(voter, plans, readings, shared))
+    return _timed(voter, lambda: reconsider(voter, plans, judgements, shared))
 
 
 def _timed(voter: Voter, judge: Callable[[], Judged]) -> Vote:
-    started_at, start = datetime.now(UTC), time.perf_counter()
+    started_at = datetime.now(UTC)
+    start = time.perf_counter()
     judgement: Judgement | None = None
     cited: tuple[Evidence, ...] = ()
     failure = ""
     try:
         judgement, cited = judge()
     except Exception as error:  # noqa: BLE001 - a failing voter casts no ballot; its error is recorded
-        failure = f"{type(error).__name__}: {error}"[:500]
-    return Vote(voter, judgement, cited, failure, started_at, (time.perf_counter() - start) * 1000)
+        failure = f"{type(error).__name__}: {error}"[:_MAX_ERROR_CHARACTERS]
+    duration_ms = (time.perf_counter() - start) * 1000
+    return Vote(
+        voter=voter, judgement=judgement, cited=cited, error=failure, started_at=started_at, duration_ms=duration_ms
+    )

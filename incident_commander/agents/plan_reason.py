@@ -20,18 +20,19 @@ def _purpose(plan: Plan, diagnosis: Diagnosis | None) -> str:
         return "This is the right choice if nothing is wrong, or if no available action would help."
     if plan.addresses is None:
         return text.as_sentence(plan.rationale)
-    does, target = load_catalogue()[plan.action.name].description, plan.action.target
+    description = load_catalogue()[plan.action.name].description
+    target = plan.action.target
     if plan.cure is not None:
-        does += f" The resource is {plan.cure.resource}."
+        description += f" The resource is {plan.cure.resource}."
     if plan.addresses == "unknown" and plan.cure is None:
-        return f"{does} {target} shows symptoms, but the cause is unknown."
+        return f"{description} {target} shows symptoms, but the cause is unknown."
     causes = [each for each in (diagnosis.hypotheses if diagnosis else ()) if each.fault == plan.addresses]
     # An attack is blocked at the edge, and a cure may act on a neighbour, so the target is not always at fault.
     elsewhere = causes[0] if causes and (plan.action.name == "block_sources" or plan.cure) else None
     cause = next((each for each in causes if each.service == target), elsewhere)
     if cause is None:
-        return f"{does} The suspected cause is {cause_phrase(plan.addresses, target)}."
-    likely = text.share(cause.probability)
+        return f"{description} The suspected cause is {cause_phrase(plan.addresses, target)}."
+    probability = text.share(cause.probability)
     if plan.action.name == "raise_memory" and cause.fault == "memory_leak":
-        does += " That only delays the next OOM kill."
-    return f"{does} The suspected cause is {hypothesis_phrase(cause)} ({likely} likely)."
+        description += " That only delays the next OOM kill."
+    return f"{description} The suspected cause is {hypothesis_phrase(cause)} ({probability} likely)."

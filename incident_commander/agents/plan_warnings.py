@@ -14,55 +14,64 @@ from .workloads import running
 
 _CHANGE_CONFIGURATION: frozenset[ActionName] = frozenset(
     (
-        "rollback", "restore_setting", "scale_out", "raise_memory", "raise_pool", "rate_limit", "block_sources",
-        "grow_storage", "pause",
+        "rollback",
+        "restore_setting",
+        "scale_out",
+        "raise_memory",
+        "raise_pool",
+        "rate_limit",
+        "block_sources",
+        "grow_storage",
+        "pause",
     )
-)  # fmt: skip
+)
 """The actions whose result a deployment tool can undo. It cannot undo a restart, for example."""
 
 
-def with_warnings(plan: Plan, observations: Observations, defect: Defect | None = None) -> Plan:
+def with_warnings(plan: Plan, telemetry: Observations, defect: Defect | None = None) -> Plan:
     """Return a plan with its warnings. `defect` is the one that the plan fixes, if there is one."""
     action = plan.action
     if action is None or action.name not in _CHANGE_CONFIGURATION:
         return plan
-    warnings = _overwritten(plan, action, observations, defect), next(_drift(plan, action, observations), "")
+    warnings = _overwritten(plan, action, telemetry, defect), next(_drift(plan, action, telemetry), "")
     return plan.updated({"warnings": tuple(filter(None, warnings))})
 
 
-def releases_after(action: Action, observations: Observations) -> list[Change]:
+def releases_after(action: Action, telemetry: Observations) -> list[Change]:
     """Return the deployments that followed the one which a rollback undoes."""
     first, last = ends_of(str(action.arguments.get("reference", "")))
-    own = [each for each in observations.changes if each.service == action.target]
-    undone = next((each for each in own if each.reference == first), None)
-    later = later_releases(undone, own) if undone else []
-    return later or [each for each in own if each.reference == last != first]
+    changes = [each for each in telemetry.changes if each.service == action.target]
+    undone = next((each for each in changes if each.reference == first), None)
+    if undone and (later := later_releases(undone, changes)):
+        return later
+    return [each for each in changes if each.reference == last] if last != first else []
 
 
-def _overwritten(plan: Plan, action: Action, observations: Observations, defect: Defect | None) -> str:
+def _overwritten(plan: Plan, action: Action, telemetry: Observations, defect: Defect | None) -> str:
     if action.name == "rollback":
         first, last = ends_of(str(action.arguments["reference"]))
         unreported = f"This also undoes the later deployment {last}." if last != first else ""
-        return overwritten_release(releases_after(action, observations)) or unreported
+        return overwritten_release(releases_after(action, telemetry)) or unreported
     if action.name != "restore_setting" or plan.cure is None or defect is None:
         return ""
-    resource = resource_of(plan.cure, observations)
-    undone = next((each for each in observations.changes if each.reference == defect.change), None)
-    return overwritten_setting(resource, plan.cure.setting, undone, observations.changes) if resource and undone else ""
+    resource = resource_of(plan.cure, telemetry)
+    undone = next((each for each in telemetry.changes if each.reference == defect.change), None)
+    return overwritten_setting(resource, plan.cure.setting, undone, telemetry.changes) if resource and undone else ""
 
 
-def _drift(plan: Plan, action: Action, observations: Observations) -> Iterator[str]:
+def _drift(plan: Plan, action: Action, telemetry: Observations) -> Iterator[str]:
     """Yield a warning for each tool that manages what a plan changes."""
-    target = running(observations.clusters, action.target) if plan.cure is None else None
+    target = running(telemetry.clusters, action.target) if plan.cure is None else None
     if target and (manager := manager_of_workload(target.workload)):
         yield drift_warning(manager, action.target)
-    for resource in _resources(plan, action, observations):
-        if manager := manager_of_resource(resource, observations.changes):
+    for resource in _resources(plan, action, telemetry):
+        if manager := manager_of_resource(resource, telemetry.changes):
             yield drift_warning(manager, action.target)
 
 
-def _resources(plan: Plan, action: Action, observations: Observations) -> list[Resource]:
+def _resources(plan: Plan, action: Action, telemetry: Observations) -> list[Resource]:
     """Return the AWS resource that a plan changes or, if it names none, those of its target."""
     if plan.cure is not None:
-        return [*filter(None, [resource_of(plan.cure, observations)])]
-    return [each for state in observations.accounts for each in state.resources if each.service == action.target]
+        resource = resource_of(plan.cure, telemetry)
+        return [resource] if resource else []
+    return [each for state in telemetry.accounts for each in state.resources if each.service == action.target]

@@ -1,18 +1,64 @@
 """Converts an agent's plan scores into its judgement. All voting agents use this module."""
 
+from collections.abc import Callable, Iterable
+from typing import NamedTuple
+
 from ..domain.ballot import Judgement
 from ..domain.base import Digest
-from ..domain.plan import Plan
+from ..domain.findings import Evidence
+from ..domain.plan import Action, Plan
 
 INDISTINGUISHABLE = 0.08
-"""Scores within this distance of the best score are tied. The tied plan that was proposed first wins."""
+"""Scores within this distance of the best score are tied. The tied plan that was proposed first wins.
+
+The agents' scores are rough estimates, so a small difference should not split the vote between two similar plans.
+"""
+EVEN_ODDS = 0.5
+"""The probability above which something is more likely than not."""
+
+
+class Rating(NamedTuple):
+    """An agent's score for a plan, in [0, 1], and a sentence that explains it."""
+
+    score: float
+    reason: str
+
+    def scaled(self, factor: float) -> "Rating":
+        """Return the rating with its score multiplied by a factor."""
+        return Rating(self.score * factor, self.reason)
+
+
+def best_of(*ratings: Rating) -> Rating:
+    """Return the rating with the highest score. In a tie, return the first."""
+    return max(ratings, key=lambda rating: rating.score)
+
+
+def choose(
+    plans: tuple[Plan, ...],
+    *,
+    rate: Callable[[Plan, Action], Rating],
+    reason_to_wait: str,
+    confidence: float,
+    evidence: Iterable[Evidence],
+) -> Judgement:
+    """Rate each plan's action and choose the best plan. The worse the best action is, the better doing nothing is."""
+    scores: dict[Digest, float] = {}
+    reasons: dict[Digest, str] = {}
+    for plan in plans:
+        if plan.action is not None:
+            scores[plan.digest], reasons[plan.digest] = rate(plan, plan.action)
+    for plan in plans:
+        if plan.action is None:
+            scores[plan.digest] = 1.0 - max(scores.values(), default=0.0)
+            reasons[plan.digest] = reason_to_wait
+    return prefer(plans, scores, confidence, reasons, tuple(each.reference() for each in evidence))
 
 
 def prefer(
     plans: tuple[Plan, ...],
     scores: dict[Digest, float],
     confidence: float,
-    why: dict[Digest, str],
+    reasons: dict[Digest, str],
     evidence: tuple[Digest, ...],
 ) -> Judgement:
     """Choose the plan with the best score. In a tie, choose the plan that was proposed first."""
@@ -23,7 +69,7 @@ def prefer(
         choice=choice.digest,
         scores=rounded,
         confidence=round(min(1.0, max(0.0, confidence * rounded[choice.digest])), 4),
-        reason=why[choice.digest],
+        reason=reasons[choice.digest],
         evidence=evidence,
         choice_without_models=choice.digest,
     )

@@ -15,92 +15,108 @@ from ..domain.risk import Risk
 from ..domain.telemetry import Signal
 from .case import Case
 from .cures import DOUBTFUL, PLAUSIBLE, SHOWN, defects_seen, identity, why_useless
-from .preference import prefer
+from .opinions import rating_evidence
+from .preference import Rating, choose
 from .verification import value_now
 from .workloads import running
 
-_LIKELY = 0.5
+_MIN_OUTAGE_PROBABILITY = 0.5
 """The probability of a crossing below which the prediction agent would rather wait."""
-
-ActionScore = tuple[float, str]
-"""The score of an action, and a sentence that explains it."""
 
 
 def judge(voter: Voter, risk: Risk, case: Case, plans: tuple[Plan, ...]) -> tuple[Judgement, tuple[Evidence, ...]]:
     """Return an agent's judgement and its evidence. The agent prefers to do nothing if it doubts every action."""
-    unread = DOUBTFUL, f"{risk.source} does not report this risk now."
-    answers = {
-        plan.digest: _QUESTIONS[voter](risk, case, plan, plan.action) if case.at_risk else unread
-        for plan in plans
-        if plan.action is not None
-    }
-    score, why = max(answers.values())
-    answers |= {plan.digest: (1 - score, why) for plan in plans if plan.action is None}
-    signal: Signal = "metrics" if risk.defect is None else "account" if risk.defect.account else "cluster"
-    evidence = Evidence(
-        signal=signal, what=why, when=case.now, service=risk.service, weight=4.0 * (score - 0.5),
-        provenance=case.observations.provenance_of(signal, risk.service),
-    )  # fmt: skip
-    scores, reasons = {key: each[0] for key, each in answers.items()}, {key: each[1] for key, each in answers.items()}
-    return prefer(plans, scores, SHOWN, reasons, (evidence.reference(),)), (evidence,)
+    ratings = {plan.digest: _rate(voter, risk, case, plan, plan.action) for plan in plans if plan.action is not None}
+    best = max(ratings.values())
+    evidence = rating_evidence(best, case.observations, signal=_signal_of(risk), service=risk.service, when=case.now)
+    judgement = choose(
+        plans,
+        rate=lambda plan, _: ratings[plan.digest],
+        reason_to_wait=best.reason,
+        confidence=SHOWN,
+        evidence=(evidence,),
+    )
+    return judgement, (evidence,)
 
 
-def _is_still_there(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
+def _rate(voter: Voter, risk: Risk, case: Case, plan: Plan, action: Action) -> Rating:
+    if not case.at_risk:
+        return Rating(DOUBTFUL, f"{risk.source} does not report this risk now.")
+    return _QUESTIONS[voter](risk, case, plan, action)
+
+
+def _signal_of(risk: Risk) -> Signal:
+    if risk.defect is None:
+        return "metrics"
+    return "account" if risk.defect.account else "cluster"
+
+
+def _is_still_there(risk: Risk, case: Case, plan: Plan, action: Action) -> Rating:
     """Detection asks whether current data still shows the problem."""
     if not isinstance(case.at_risk, Defect | None) and value_now(case.at_risk.series, case.now) is None:
-        return DOUBTFUL, "The resource has no recent data."
-    if (now := _now(risk, case)) is None:
-        return DOUBTFUL, "The resource is no longer moving steadily towards its limit."
-    return SHOWN, now.evidence or now.what
+        return Rating(DOUBTFUL, "The resource has no recent data.")
+    if (current := _current_risk(risk, case)) is None:
+        return Rating(DOUBTFUL, "The resource is no longer moving steadily towards its limit.")
+    return Rating(SHOWN, current.evidence or current.what)
 
 
-def _removes_the_cause(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
+def _removes_the_cause(risk: Risk, case: Case, plan: Plan, action: Action) -> Rating:
     """Diagnosis asks whether the action fits what is wrong, and whether another defect would defeat it."""
-    noun, seen = load_catalogue()[action.name].noun, case.observations
+    noun = load_catalogue()[action.name].noun
+    telemetry = case.observations
     if isinstance(case.at_risk, Defect):
         if identity(case.at_risk) != identity(risk.defect):
-            return DOUBTFUL, f"The defect has changed: {case.at_risk.what}"
-        return SHOWN, f"{noun} removes the defect in {case.at_risk.object}."
-    if useless := why_useless(action.name, action.target, defects_seen(seen), call_graph(seen)):
-        return DOUBTFUL, useless
-    return PLAUSIBLE, f"{noun} gives {action.target} more time, but does not explain why its usage grows."
+            return Rating(DOUBTFUL, f"The defect has changed: {case.at_risk.what}")
+        return Rating(SHOWN, f"{noun} removes the defect in {case.at_risk.object}.")
+    if reason := why_useless(action.name, action.target, defects_seen(telemetry), call_graph(telemetry)):
+        return Rating(DOUBTFUL, reason)
+    return Rating(PLAUSIBLE, f"{noun} gives {action.target} more time, but does not explain why its usage grows.")
 
 
-def _is_worth_it(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
+def _is_worth_it(risk: Risk, case: Case, plan: Plan, action: Action) -> Rating:
     """Prediction asks whether the outage is likely if nobody acts."""
-    now = _now(risk, case)
-    if now is None or now.probability < _LIKELY:
-        return DOUBTFUL, "The forecast no longer holds: the limit will probably not be reached."
-    return max(PLAUSIBLE, SHOWN * now.probability), now.what
+    current = _current_risk(risk, case)
+    if current is None or current.probability < _MIN_OUTAGE_PROBABILITY:
+        return Rating(DOUBTFUL, "The forecast no longer holds: the limit will probably not be reached.")
+    return Rating(max(PLAUSIBLE, SHOWN * current.probability), current.what)
 
 
-def _is_safe(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
-    """Resolution asks whether the service can bear the action, and whether harm would be noticed."""
-    spec, is_guarded = load_catalogue()[action.name], any(check.guard for check in plan.checks)
+def _is_safe(risk: Risk, case: Case, plan: Plan, action: Action) -> Rating:
+    """Resolution asks whether the service can tolerate the action, and whether side effects would be noticed."""
+    spec = load_catalogue()[action.name]
+    is_guarded = any(check.guard for check in plan.checks)
     if _takes_down(case, action):
-        return DOUBTFUL, f"{action.target} has no second instance that could take over during the action."
+        return Rating(DOUBTFUL, f"{action.target} has no second instance that could take over during the action.")
     if spec.disturbs and not is_guarded:
-        return DOUBTFUL, f"No metric would show whether the action harms {action.target}."
+        return Rating(DOUBTFUL, f"No metric would show whether the action harms {action.target}.")
     if not is_guarded:
-        return PLAUSIBLE, f"No metric can serve as a safety check, but the action does not interrupt {action.target}."
-    return SHOWN if spec.reversible else PLAUSIBLE, "Safety checks would show whether the action does harm."
+        return Rating(
+            PLAUSIBLE, f"No metric can serve as a safety check, but the action does not interrupt {action.target}."
+        )
+    return Rating(SHOWN if spec.reversible else PLAUSIBLE, "Safety checks would show whether the action does harm.")
 
 
-def _spares_users(risk: Risk, case: Case, plan: Plan, action: Action) -> ActionScore:
+def _spares_users(risk: Risk, case: Case, plan: Plan, action: Action) -> Rating:
     """Communication asks whether users would notice the action, when they notice nothing of the risk yet."""
     spec = load_catalogue()[action.name]
     if not spec.disturbs:
-        return SHOWN, f"Users would not notice the action, because it does not interrupt {action.target}."
+        return Rating(SHOWN, f"Users would not notice the action, because it does not interrupt {action.target}.")
     if _takes_down(case, action):
-        return DOUBTFUL, f"Users would lose {action.target} during the action, although nothing has failed yet."
+        return Rating(DOUBTFUL, f"Users would lose {action.target} during the action, although nothing has failed yet.")
     if (count := _instances(case, action)) is not None:
-        return SHOWN, f"{action.target} has {count:.0f} instances, so the others can serve users during the action."
+        return Rating(
+            SHOWN, f"{action.target} has {count:.0f} instances, so the others can serve users during the action."
+        )
     if not any(check.guard for check in plan.checks):
-        return DOUBTFUL, f"Add request or error metrics for {action.target}, to show whether users would be harmed."
-    return PLAUSIBLE, f"The number of instances of {action.target} is unknown, so users might notice the action."
+        return Rating(
+            DOUBTFUL, f"Add request or error metrics for {action.target}, to show whether users would be harmed."
+        )
+    return Rating(
+        PLAUSIBLE, f"The number of instances of {action.target} is unknown, so users might notice the action."
+    )
 
 
-def _now(risk: Risk, case: Case) -> Risk | None:
+def _current_risk(risk: Risk, case: Case) -> Risk | None:
     if isinstance(case.at_risk, Defect):
         return risk_of_defect(case.at_risk, risk.source, case.now)
     return assess(case.at_risk, case.now) if case.at_risk else None
@@ -114,11 +130,11 @@ def _takes_down(case: Case, action: Action) -> bool:
 def _instances(case: Case, action: Action) -> float | None:
     if workload := running(case.observations.clusters, action.target):
         return len(workload.ready)
-    own = (each for each in case.observations.metrics if (each.service, each.metric) == (action.target, "instances"))
-    return value_now(next(own, None), case.now)
+    counts = (each for each in case.observations.metrics if (each.service, each.metric) == (action.target, "instances"))
+    return value_now(next(counts, None), case.now)
 
 
-_QUESTIONS: dict[Voter, Callable[[Risk, Case, Plan, Action], ActionScore]] = {
+_QUESTIONS: dict[Voter, Callable[[Risk, Case, Plan, Action], Rating]] = {
     "detection": _is_still_there,
     "diagnosis": _removes_the_cause,
     "prediction": _is_worth_it,

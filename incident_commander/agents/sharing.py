@@ -15,8 +15,8 @@ from ..domain.plan import Plan
 from ..domain.telemetry import Signal
 from .preference import prefer
 
-OTHERS = 0.5
-"""The weight of another agent's method. An agent's own method has a weight of 1."""
+OTHER_METHOD_WEIGHT = 0.5
+"""The weight of another agent's method. An agent's own has a weight of 1, so that the votes stay distinct."""
 
 
 _Gist = tuple[Signal, ServiceName | None, str]
@@ -35,48 +35,58 @@ class MethodJudgement:
 
 
 def reconsider(
-    voter: Voter, plans: tuple[Plan, ...], readings: Mapping[Voter, MethodJudgement], shared: Collection[Evidence]
+    voter: Voter, plans: tuple[Plan, ...], judgements: Mapping[Voter, MethodJudgement], shared: Collection[Evidence]
 ) -> tuple[Judgement, tuple[Evidence, ...]]:
     """Judge the plans again, combining the agent's own result with the cited observations that it could reproduce.
 
     Args:
-        readings: The result of each agent's method, including this agent's. Methods that failed are omitted.
+        judgements: The result of each agent's method, including this agent's. Methods that failed are omitted.
         shared: All observations cited in the previous round. They are not trusted.
 
     Returns:
         The new judgement, with the agent's own observations and the cited observations that it confirmed. If the agent
             abstained, its judgement is returned unchanged.
     """
-    own = readings[voter].judgement
-    if own.choice is None:
-        return own, readings[voter].cited
-    cited_by_others, known = ({_gist(each) for each in seen} for seen in (shared, readings[voter].cited))
-    found: dict[_Gist, Evidence] = {}
+    first_view = judgements[voter].judgement
+    own_evidence = judgements[voter].cited
+    if first_view.choice is None:
+        return first_view, own_evidence
+    cited_by_others = {_gist(each) for each in shared}
+    already_known = {_gist(each) for each in own_evidence}
+    confirmed: dict[_Gist, Evidence] = {}
     weights: dict[Voter, float] = {voter: 1.0}
+    for other, reproduced in _reproduced(voter, judgements, cited_by_others).items():
+        weights[other] = OTHER_METHOD_WEIGHT * len(reproduced) / len(judgements[other].cited)
+        confirmed |= {_gist(each): each for each in reproduced if _gist(each) not in already_known}
+    scores = {plan.digest: _weighted_score(plan, judgements, weights) for plan in plans}
+    new_to_agent = cited_by_others - already_known
+    checked = f"It confirmed {len(confirmed)} of the {len(new_to_agent)} observations that other agents cited."
+    changed = f"The evidence of the other agents changed this vote. {checked} Its first view was: {first_view.reason}"
+    reasons = dict.fromkeys(scores, changed) | {first_view.choice: f"{first_view.reason} {checked}"}
+    # A judgement's confidence is the agent's confidence in its data, multiplied by the score of its choice.
+    first_score = first_view.scores[first_view.choice]
+    confidence = first_view.confidence / first_score if first_score > 0 else 0.0
+    cited = (*own_evidence, *confirmed.values())
+    return prefer(plans, scores, confidence, reasons, tuple(each.reference() for each in cited)), cited
+
+
+def _reproduced(
+    voter: Voter, judgements: Mapping[Voter, MethodJudgement], cited: set[_Gist]
+) -> dict[Voter, list[Evidence]]:
+    """Return the cited observations that each other agent's method finds too. Methods that find none are omitted."""
+    reproduced = {}
     for other in VOTERS:
-        reading = readings.get(other)
-        if other == voter or reading is None or reading.judgement.choice is None or not reading.cited:
+        method = judgements.get(other)
+        if other == voter or method is None or method.judgement.choice is None:
             continue
-        found_too = [each for each in reading.cited if _gist(each) in cited_by_others]
-        found |= {_gist(each): each for each in found_too if _gist(each) not in known}
-        if found_too:
-            weights[other] = OTHERS * len(found_too) / len(reading.cited)
-    whole = sum(weights.values())
-    digests = [plan.digest for plan in plans]
-    scores = {
-        digest: sum(weight * readings[each].judgement.scores[digest] for each, weight in weights.items()) / whole
-        for digest in digests
-    }
-    checked = f"It confirmed {len(found)} of the {len(cited_by_others - known)} observations that other agents cited."
-    why = {
-        digest: f"{own.reason} {checked}"
-        if digest == own.choice
-        else f"The evidence of the other agents changed this vote. {checked} Its first view was: {own.reason}"
-        for digest in digests
-    }
-    sure = own.confidence / own.scores[own.choice] if own.scores[own.choice] > 0 else 0.0
-    cited = (*readings[voter].cited, *found.values())
-    return prefer(plans, scores, sure, why, tuple(each.reference() for each in cited)), cited
+        if matching := [each for each in method.cited if _gist(each) in cited]:
+            reproduced[other] = matching
+    return reproduced
+
+
+def _weighted_score(plan: Plan, judgements: Mapping[Voter, MethodJudgement], weights: dict[Voter, float]) -> float:
+    total = sum(weight * judgements[voter].judgement.scores[plan.digest] for voter, weight in weights.items())
+    return total / sum(weights.values())
 
 
 def _gist(evidence: Evidence) -> _Gist:

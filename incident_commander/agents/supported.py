@@ -14,35 +14,36 @@ from .resolution import doable
 from .workloads import running
 
 
-def candidates(plans: tuple[Plan, ...], observations: Observations, environment: Environment) -> tuple[Plan, ...]:
+def candidates(plans: tuple[Plan, ...], telemetry: Observations, environment: Environment) -> tuple[Plan, ...]:
     """Return the plans to vote on.
 
     A plan is dropped if its target cannot support the action. Of the cures for an AWS defect, only the first that the
     installation can run is kept. If the installation can run no plan, the plans are kept as recommendations.
     """
-    possible = tuple(plan for plan in plans if _is_possible(plan, observations, environment))
-    found = doable(possible, environment.offers)
-    first: dict[FaultKind | None, Plan] = {plan.addresses: plan for plan in reversed(found) if plan.cure}
-    return tuple(plan for plan in found if plan.cure is None or first[plan.addresses] is plan)
+    possible = tuple(plan for plan in plans if _is_possible(plan, telemetry, environment))
+    runnable = doable(possible, environment.offers)
+    first_cures: dict[FaultKind | None, Plan] = {plan.addresses: plan for plan in reversed(runnable) if plan.cure}
+    return tuple(plan for plan in runnable if plan.cure is None or first_cures[plan.addresses] is plan)
 
 
-def _is_possible(plan: Plan, observations: Observations, environment: Environment) -> bool:
-    action, listing = plan.action, environment.listing
+def _is_possible(plan: Plan, telemetry: Observations, environment: Environment) -> bool:
+    action = plan.action
+    listing = environment.listing
     if action is None:
         return True
     if plan.cure is not None:
         return listing is None or not listing.would_miss(action, plan.cure)
     if environment.executor is not None and environment.offers(action):
         return True
-    return _is_supported(action, listing.types_of(action.target) if listing else frozenset(), observations)
+    return _is_supported(action, listing.types_of(action.target) if listing else frozenset(), telemetry)
 
 
-def _is_supported(action: Action, listed: frozenset[str], observations: Observations) -> bool:
+def _is_supported(action: Action, listed: frozenset[str], telemetry: Observations) -> bool:
     """Return whether a service's resources can support an action, or True if its resources are unknown."""
     supported = _supported()
-    seen = {each.kind for state in observations.accounts for each in state.resources if each.service == action.target}
-    kinds = (listed & supported.keys()) or (seen & supported.keys())
-    is_workload = running(observations.clusters, action.target) is not None
+    observed = {each.kind for state in telemetry.accounts for each in state.resources if each.service == action.target}
+    kinds = (listed & supported.keys()) or (observed & supported.keys())
+    is_workload = running(telemetry.clusters, action.target) is not None
     return not kinds or is_workload or any(action.name in supported[kind] for kind in kinds)
 
 

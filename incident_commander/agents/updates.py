@@ -57,14 +57,14 @@ def _diagnosed(record: IncidentRecord) -> list[str]:
     if cause is None:
         lines.extend(f"Missing data: {one_line(gap.reason)}." for gap in diagnosis.gaps[:1])
         return [*lines, *_next_step(diagnosis)]
-    kept = fault_text(cause.fault).withheld
+    confidentiality_note = fault_text(cause.fault).withheld
     # Updates name only observed evidence, not what memory or models suspect.
-    shown = next((each for each in cause.evidence if each.signal not in TESTIMONY), None)
-    if kept:
-        lines.append(f"The diagnosis is based on {_signals(cause)}. {kept}")
-    elif shown is not None:
-        lines.append(f"Evidence: {text.full_stop(one_line(shown.what))}")
-    if cause.against and not kept:
+    observed = next((each for each in cause.evidence if each.signal not in TESTIMONY), None)
+    if confidentiality_note:
+        lines.append(f"The diagnosis is based on {_signals(cause)}. {confidentiality_note}")
+    elif observed is not None:
+        lines.append(f"Evidence: {text.full_stop(one_line(observed.what))}")
+    if cause.against and not confidentiality_note:
         lines.append(f"Evidence against: {text.full_stop(one_line(cause.against[0].what))}")
     if diagnosis.blast_radius:
         lines.append(f"It also affects {text.listed(diagnosis.blast_radius)}.")
@@ -81,7 +81,8 @@ def _next_step(diagnosis: Diagnosis) -> list[str]:
 
 
 def _acting(record: IncidentRecord) -> list[str]:
-    plan, felt = record.chosen, impact_now(record.events)
+    plan = record.chosen
+    impact = impact_now(record.events)
     if plan is None or plan.action is None:
         return ["No action is running."]
     lines = [
@@ -90,13 +91,15 @@ def _acting(record: IncidentRecord) -> list[str]:
         f"To roll back: {one_line(text.action_text(plan.undo))}." if plan.undo else "This cannot be undone.",
         *(f"Success criterion: {text.check_text(check)}." for check in plan.checks if not check.guard),
     ]
-    if felt is not None:
-        lines.append(f"Before the fix, {felt.failed_share:.1%} of customer requests failed or were too slow.")
+    if impact is not None:
+        lines.append(f"Before the fix, {impact.failed_share:.1%} of customer requests failed or were too slow.")
     return lines
 
 
 def _ended(record: IncidentRecord) -> list[str]:
-    incident, diagnosis, outcomes = record.incident, record.diagnosis, record.check_outcomes
+    incident = record.incident
+    diagnosis = record.diagnosis
+    outcomes = record.check_outcomes
     lines = _titles(record, "incident.status_changed") or [f"Status: {text.words(incident.status)}."]
     if record.status_reason:
         lines.append(text.as_sentence(one_line(current_wording(record.status_reason), 400)))

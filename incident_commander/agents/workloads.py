@@ -32,17 +32,22 @@ class Running:
         """Whether the workload has replicas and all are ready and up to date, according to both controller and pods."""
         workload = self.workload
         is_current = workload.status.observed_generation >= workload.metadata.generation
-        return is_current and workload.rolled_out and len(self.ready) == len(self.pods) >= workload.counts[0] > 0
+        has_all_replicas = len(self.pods) >= workload.counts[0] > 0
+        return is_current and workload.rolled_out and has_all_replicas and len(self.ready) == len(self.pods)
 
     @property
     def killed(self) -> dict[str, float]:
         """The containers whose last exit was an OOM kill, each with its longest run time in seconds."""
-        found: dict[str, float] = {}
+        run_seconds: dict[str, float] = {}
         for status in (each for pod in self.pods for each in pod.statuses):
-            if (ended := status.ended) and ended.reason == "OOMKilled":
-                ran = ended.finished_at - ended.started_at if ended.finished_at and ended.started_at else None
-                found[status.name] = max(found.get(status.name, 0.0), ran.total_seconds() if ran else 0.0)
-        return found
+            ended = status.ended
+            if not ended or ended.reason != "OOMKilled":
+                continue
+            seconds = 0.0
+            if ended.finished_at and ended.started_at:
+                seconds = (ended.finished_at - ended.started_at).total_seconds()
+            run_seconds[status.name] = max(run_seconds.get(status.name, 0.0), seconds)
+        return run_seconds
 
     @property
     def earlier(self) -> list[Revision]:
@@ -59,16 +64,18 @@ class Running:
 
 def running(clusters: Sequence[ClusterState], service: ServiceName) -> Running | None:
     """Return the workload of a service, or None if the name does not match exactly one workload."""
-    found = [(state, each) for state in clusters for each in state.of(Workload) if state.service(each) == service]
-    if len(found) != 1:
+    matches = [(state, each) for state in clusters for each in state.of(Workload) if state.service(each) == service]
+    if len(matches) != 1:
         return None
-    ((state, workload),) = found
+    ((state, workload),) = matches
     pods = (
         pod
         for pod in state.of(Pod)
-        if pod.namespace == workload.namespace and pod.is_active
-        and workload.spec.selector.matches(pod.metadata.labels) and state.service(pod) == service
-    )  # fmt: skip
+        if pod.namespace == workload.namespace
+        and pod.is_active
+        and workload.spec.selector.matches(pod.metadata.labels)
+        and state.service(pod) == service
+    )
     return Running(state, workload, tuple(pods))
 
 

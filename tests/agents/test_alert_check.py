@@ -42,9 +42,11 @@ def checks(*alerts: AlertSignal, action: str = "restart") -> tuple[Check, ...]:
     return checks_for("db", load_catalogue()[action], (), seen)
 
 
-def judged(alert: AlertSignal, after: list[float], seconds: float, blind: str = "") -> bool | None:
+def judged(alert: AlertSignal, after: list[float], seconds: float, read_error: str = "") -> bool | None:
     read = [series([*alert.series.values, *after]), EDGE]
-    outcome = judge_checks(at_action(checks(alert), read, NOW), read, NOW, NOW + timedelta(seconds=seconds), blind)[0]
+    outcome = judge_checks(
+        at_action(checks(alert), read, NOW), read, NOW, NOW + timedelta(seconds=seconds), read_error
+    )[0]
     return outcome and outcome.met
 
 
@@ -86,7 +88,7 @@ def test_a_rate_may_lag_by_its_range_and_then_must_have_recovered() -> None:
 def test_a_signal_that_disappears_passes_unless_the_source_cannot_be_read() -> None:
     assert judged(ALERT, [0.4], 60) is None
     assert judged(ALERT, [0.4], 180) is True
-    assert judged(ALERT, [0.4], 1200, blind="Prometheus is down") is False
+    assert judged(ALERT, [0.4], 1200, read_error="Prometheus is down") is False
 
 
 def test_a_rule_that_fires_at_its_threshold_must_leave_it() -> None:

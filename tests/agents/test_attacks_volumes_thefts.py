@@ -88,7 +88,7 @@ def test_a_full_volume_is_grown_unless_what_fills_it_can_be_deleted_for_good(
 def test_it_is_predicted_when_the_volume_is_full_although_nobody_is_harmed() -> None:
     found = prediction.examine(filling())
     assert found.persists > 0.5
-    assert any(p.metric == "disk_utilization" for p in found.predictions) or found.loads[0].fills > 0.9
+    assert any(p.metric == "disk_utilization" for p in found.predictions) or found.loads[0].exhaustion > 0.9
 
 
 def test_stolen_credentials_are_revoked_at_their_owner_and_the_calls_prove_it() -> None:
@@ -101,8 +101,8 @@ def test_stolen_credentials_are_revoked_at_their_owner_and_the_calls_prove_it() 
 
 def test_customers_data_at_risk_is_a_reason_to_act_though_no_customer_notices() -> None:
     found = communication.examine(theft())
-    assert found.suffering == 0.0
-    assert found.exposed[ServiceName("orders")] > 0.5
+    assert found.customer_impact == 0.0
+    assert found.compromised[ServiceName("orders")] > 0.5
 
 
 def test_nothing_is_done_about_an_export_that_was_announced() -> None:

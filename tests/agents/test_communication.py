@@ -56,8 +56,8 @@ def test_where_no_customer_is_harmed_it_prefers_to_do_nothing() -> None:
 
 
 def test_without_measured_impact_it_goes_by_what_the_edge_itself_shows() -> None:
-    assert communication.examine(without_impact(OVERLOADED)).suffering > 0.8
-    assert communication.examine(without_impact(CALM)).suffering == 0.0
+    assert communication.examine(without_impact(OVERLOADED)).customer_impact > 0.8
+    assert communication.examine(without_impact(CALM)).customer_impact == 0.0
 
 
 def test_where_nothing_tells_how_customers_fare_it_abstains() -> None:

@@ -152,7 +152,7 @@ def test_a_guard_that_was_not_seen_to_the_end_is_no_guard() -> None:
 def test_it_is_said_why_a_metric_could_not_be_seen() -> None:
     registered = (Registered(check=CHECK, before=400.0),)
     now = DONE + timedelta(seconds=CHECK.deadline_seconds)
-    (outcome,) = judge_checks(registered, [samples([400.0] * 4)], DONE, now, blind="access was denied; allow it")
+    (outcome,) = judge_checks(registered, [samples([400.0] * 4)], DONE, now, read_error="access was denied; allow it")
     assert outcome is not None
     assert (outcome.met, outcome.seen) == (False, False)
     assert outcome.reason == "Latency p99 of search has no data since 10:01:00 UTC: access was denied; allow it."

@@ -32,8 +32,8 @@ def capitalised(words: str) -> str:
 
 def text_field(payload: JsonValue, *keys: str) -> str:
     """Return the first of the given fields that contains text, or an empty string."""
-    found = (payload.get(key) for key in keys) if isinstance(payload, dict) else ()
-    return next((value for value in found if isinstance(value, str) and value), "")
+    values = (payload.get(key) for key in keys) if isinstance(payload, dict) else ()
+    return next((value for value in values if isinstance(value, str) and value), "")
 
 
 def list_field(payload: JsonObject, key: str) -> list[JsonValue]:

@@ -23,7 +23,9 @@ _DECISIONS: dict[str, tuple[str, Tone]] = {
 
 def about_vote(event: Event, plans: Sequence[Plan]) -> EventText | None:
     """Describe an event of the vote. Return None for any other event."""
-    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    payload = event.payload
+    reason = reason_of(event)
+    by = text_field(payload, "by")
     match event.kind:
         case "plans.proposed":
             proposed = list_field(payload, "plans")
@@ -32,41 +34,26 @@ def about_vote(event: Event, plans: Sequence[Plan]) -> EventText | None:
             edited = text.plan_text(Plan.model_validate(payload["plan"]))
             return EventText(f"{by} changed the plan: {edited}", reason, "mark")
         case "round.opened":
-            opened = Round.model_validate(payload)
-            if opened.why == "renewed" and coded_reason(event.kind, payload).code == "after_closing":
-                return EventText("Review of the closed incident started", tone="quiet")
-            if opened.why == "renewed":
-                return EventText("Investigated again", capitalised(reason), "mark")
-            return EventText(f"Voting round {opened.round}: {ROUND_WORDS[opened.why]}", capitalised(reason), "mark")
+            return _round_opened(event, reason)
         case "evidence.cited":
             cited = text.counted(len(list_field(payload, "evidence")), "observation")
             return EventText(f"The votes cite {cited}", tone="quiet")
         case "ballot.cast":
-            ballot = SignedBallot.model_validate(payload).ballot
-            choice, sure = ballot.judgement.choice, text.share(ballot.judgement.confidence)
-            chosen = "abstained" if choice is None else f"voted: {text.plan_text(_plan(choice, plans))} ({sure})"
-            return EventText(f"{text.sentence(ballot.voter)} {chosen}", text.vote_reason(ballot.judgement))
+            return _ballot_cast(SignedBallot.model_validate(payload), plans)
         case "ballot.rejected":
             rejected = Rejection.model_validate(payload)
             why = text.words(rejected.reason)
             return EventText(f"Vote from {rejected.sender} rejected: {why}", rejected.detail, "bad")
         case "quorum.reached" | "quorum.failed":
-            tally = Tally.model_validate(payload)
-            if tally.certificate is None:
-                return EventText("No agreement on a plan", disagreement_words(tally), "warn")
-            digest, rule = tally.certificate.plan_digest, tally.certificate.rule
-            agreed = _plan(digest, plans)
-            return EventText(
-                f"{len(tally.votes[digest])} of {rule.n} agents agree, {rule.required} needed",
-                text.plan_text(agreed) if agreed else "",
-                "good",
-            )
+            return _votes_counted(Tally.model_validate(payload), plans)
     return None
 
 
 def about_action(event: Event) -> EventText | None:
     """Describe an event about approving, running or verifying an action. Return None for any other event."""
-    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    payload = event.payload
+    reason = reason_of(event)
+    by = text_field(payload, "by")
     match event.kind:
         case "authorisation.decided":
             decided = Authorisation.model_validate(payload["authorisation"])
@@ -87,24 +74,58 @@ def about_action(event: Event) -> EventText | None:
         case "action.requested" | "rollback.requested":
             return EventText(f"{_noun(event)} requested: {_action(payload)}", reason, "mark")
         case "action.received" | "rollback.received":
-            receipt = Receipt.model_validate(payload)
-            undone = event.kind == "rollback.received" and receipt.applied
-            what = "Rolled back" if undone else f"{_noun(event)} {ENDED_WORDS[receipt.ended]}"
-            return EventText(
-                f"{what}: {text.action_text(receipt.action)}",
-                capitalised(current_wording(receipt.detail)),
-                "good" if receipt.applied else "warn" if receipt.ended == "dry_run" else "bad",
-            )
+            return _receipt_received(event)
         case "check.judged":
             return _check_judged(CheckOutcome.model_validate(payload))
     return None
 
 
+def _round_opened(event: Event, reason: str) -> EventText:
+    opened = Round.model_validate(event.payload)
+    if opened.why != "renewed":
+        return EventText(f"Voting round {opened.round}: {ROUND_WORDS[opened.why]}", capitalised(reason), "mark")
+    if coded_reason(event.kind, event.payload).code == "after_closing":
+        return EventText("Review of the closed incident started", tone="quiet")
+    return EventText("Investigated again", capitalised(reason), "mark")
+
+
+def _ballot_cast(signed: SignedBallot, plans: Sequence[Plan]) -> EventText:
+    voter = text.sentence(signed.ballot.voter)
+    judgement = signed.ballot.judgement
+    if judgement.choice is None:
+        return EventText(f"{voter} abstained", text.vote_reason(judgement))
+    choice = text.plan_text(_plan(judgement.choice, plans))
+    return EventText(f"{voter} voted: {choice} ({text.share(judgement.confidence)})", text.vote_reason(judgement))
+
+
+def _votes_counted(tally: Tally, plans: Sequence[Plan]) -> EventText:
+    certificate = tally.certificate
+    if certificate is None:
+        return EventText("No agreement on a plan", disagreement_words(tally), "warn")
+    votes = tally.votes[certificate.plan_digest]
+    title = f"{len(votes)} of {certificate.rule.n} agents agree, {certificate.rule.required} needed"
+    plan = _plan(certificate.plan_digest, plans)
+    return EventText(title, text.plan_text(plan) if plan else "", "good")
+
+
+def _receipt_received(event: Event) -> EventText:
+    receipt = Receipt.model_validate(event.payload)
+    was_rolled_back = event.kind == "rollback.received" and receipt.applied
+    result = "Rolled back" if was_rolled_back else f"{_noun(event)} {ENDED_WORDS[receipt.ended]}"
+    title = f"{result}: {text.action_text(receipt.action)}"
+    detail = capitalised(current_wording(receipt.detail))
+    if receipt.applied:
+        return EventText(title, detail, "good")
+    return EventText(title, detail, "warn" if receipt.ended == "dry_run" else "bad")
+
+
 def _check_judged(outcome: CheckOutcome) -> EventText:
     noun = "Safety check" if outcome.check.guard else "Check"
-    ended = "passed" if outcome.met else "failed" if outcome.seen else "had no data"
-    title = f"{noun} {ended}: {text.check_text(outcome.check)}"
-    return EventText(title, tone="good") if outcome.met else EventText(title, outcome.reason, "bad")
+    check = text.check_text(outcome.check)
+    if outcome.met:
+        return EventText(f"{noun} passed: {check}", tone="good")
+    result = "failed" if outcome.seen else "had no data"
+    return EventText(f"{noun} {result}: {check}", outcome.reason, "bad")
 
 
 def _noun(event: Event) -> str:

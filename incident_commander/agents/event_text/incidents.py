@@ -57,7 +57,9 @@ def is_closure(event: Event) -> bool:
 
 def about_incident(event: Event) -> EventText | None:
     """Describe an event about an incident's state, alerts or reports. Return None for any other event."""
-    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    payload = event.payload
+    reason = reason_of(event)
+    by = text_field(payload, "by")
     match event.kind:
         case "incident.opened":
             if "risk" in payload:
@@ -79,16 +81,8 @@ def about_incident(event: Event) -> EventText | None:
             return EventText(f"The acknowledgement by {by} no longer applies", reason, "warn")
         case "incident.released":
             return EventText(f"Acknowledgement by {by} withdrawn", reason, "mark")
-        case "incident.edited" if payload["field"] == "public":
-            return EventText(f"{event.actor} made the incident {'public' if payload['to'] else 'private'}", tone="mark")
-        case "incident.edited" if payload["field"] == "start":
-            start = text.date_time(datetime.fromisoformat(text_field(payload, "to")))
-            return EventText("Start time corrected", f"The incident counts from {start} UTC")
-        case "incident.edited" if event.actor == PAGER:
-            return EventText("Title changed to match the firing alerts", text_field(payload, "to"), "quiet")
         case "incident.edited":
-            change = f"From {payload['from']} to {payload['to']}"
-            return EventText(f"{event.actor} changed the {payload['field']}", change, "mark")
+            return _edited(event)
         case "incident.snoozed" if until := text_field(payload, "until"):
             return EventText(f"Snoozed until {text.date_time(datetime.fromisoformat(until))} UTC", tone="mark")
         case "incident.snoozed":
@@ -103,11 +97,7 @@ def about_incident(event: Event) -> EventText | None:
         case "update.published":
             return _update(Update.model_validate(payload))
         case "impact.compared":
-            ours, human = payload.get("ours_usd"), payload.get("human_usd")
-            if not isinstance(ours, int | float) or not isinstance(human, int | float):
-                return EventText("Customer cost compared")
-            costs = f"{text.whole_usd(ours)} with the agents, {text.whole_usd(human)} with a simulated engineer"
-            return EventText("Simulated costs calculated", costs)
+            return _costs_compared(payload)
     return None
 
 
@@ -131,8 +121,32 @@ def _status_changed(event: Event, reason: str) -> EventText:
     return EventText(title, detail, tone)
 
 
+def _edited(event: Event) -> EventText:
+    payload = event.payload
+    if payload["field"] == "public":
+        visibility = "public" if payload["to"] else "private"
+        return EventText(f"{event.actor} made the incident {visibility}", tone="mark")
+    if payload["field"] == "start":
+        start = text.date_time(datetime.fromisoformat(text_field(payload, "to")))
+        return EventText("Start time corrected", f"The incident counts from {start} UTC")
+    if event.actor == PAGER:
+        return EventText("Title changed to match the firing alerts", text_field(payload, "to"), "quiet")
+    change = f"From {payload['from']} to {payload['to']}"
+    return EventText(f"{event.actor} changed the {payload['field']}", change, "mark")
+
+
+def _costs_compared(payload: JsonObject) -> EventText:
+    with_agents = payload.get("ours_usd")
+    with_engineer = payload.get("human_usd")
+    if not isinstance(with_agents, int | float) or not isinstance(with_engineer, int | float):
+        return EventText("Customer cost compared")
+    costs = f"{text.whole_usd(with_agents)} with the agents, {text.whole_usd(with_engineer)} with a simulated engineer"
+    return EventText("Simulated costs calculated", costs)
+
+
 def _alert(payload: JsonObject, verb: str, tone: Tone) -> EventText:
-    name, service = text_field(payload, "name", "alert"), text_field(payload, "service")
+    name = text_field(payload, "name", "alert")
+    service = text_field(payload, "service")
     title = f"Alert {verb}: {name}" + (f" on {service}" if service else "")
     return EventText(
         title, capitalised(current_wording(text_field(payload, "reason")) or text_field(payload, "summary")), tone

@@ -10,7 +10,9 @@ from .base import EventText, capitalised, text_field
 
 def about_installation(event: Event) -> EventText | None:
     """Describe an event about risks, automation or settings. Return None for any other event."""
-    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    payload = event.payload
+    reason = reason_of(event)
+    by = text_field(payload, "by")
     match event.kind:
         case "risk.found" | "risk.handled" | "risk.scored":
             change = text.words(text_field(payload, "change") or text_field(payload, "status") or "found")
@@ -22,10 +24,7 @@ def about_installation(event: Event) -> EventText | None:
         case "kill_switch.thrown":
             return EventText(f"{by} {'stopped' if payload.get('on') else 'resumed'} all actions", reason, "warn")
         case "trust.changed":
-            action, before, after = (text.words(text_field(payload, key)) for key in ("action", "before", "after"))
-            if before == after:
-                return EventText(f'Track record of "{action}" updated', capitalised(reason), "quiet")
-            return EventText(f'Trust in "{action}" changed from {before} to {after}', capitalised(reason), "warn")
+            return _trust_changed(event, reason)
         case "fault.injected" if fault := text_field(payload, "fault"):
             return EventText(f'{by} injected the fault "{fault}" into the {payload["voter"]} agent', reason, "warn")
         case "fault.injected":
@@ -36,9 +35,16 @@ def about_installation(event: Event) -> EventText | None:
         case "silence.set" | "silence.ended":
             return EventText(text.sentence(event.kind.replace(".", " ")), Silence.model_validate(payload).subject)
         case "override.set" | "override.removed":
-            did = "added" if event.kind == "override.set" else "removed"
-            return EventText(f"{event.actor} {did} an override", Override.model_validate(payload).summary)
+            verb = "added" if event.kind == "override.set" else "removed"
+            return EventText(f"{event.actor} {verb} an override", Override.model_validate(payload).summary)
         case "routes.changed":
             verb = "undid a change to" if payload.get("is_undo") else "changed"
             return EventText(f"{event.actor} {verb} the on-call setup", text_field(payload, "changes"))
     return None
+
+
+def _trust_changed(event: Event, reason: str) -> EventText:
+    action, before, after = (text.words(text_field(event.payload, key)) for key in ("action", "before", "after"))
+    if before == after:
+        return EventText(f'Track record of "{action}" updated', capitalised(reason), "quiet")
+    return EventText(f'Trust in "{action}" changed from {before} to {after}', capitalised(reason), "warn")

@@ -32,70 +32,29 @@ def about_investigation(event: Event) -> EventText | None:
         case "agent.ran":
             return _agent_ran(AgentRun.model_validate(payload))
         case "counsel.given":
-            answers = AiAnswers.model_validate(payload)
-            if answers.trouble:
-                title = "Some AI services could not be asked; the response continues without them"
-                return EventText(title, ai_answers_text(answers), "warn")
-            return EventText("AI services were asked in addition to local analysis", ai_answers_text(answers), "quiet")
+            return _ai_services_asked(AiAnswers.model_validate(payload))
         case "model.step":
             return EventText(Step.model_validate(payload["step"]).title, tone="quiet")
         case "model.finished":
-            done = ModelInvestigation.model_validate(payload)
-            if done.conclusion is not None:
-                said = conclusion_text(done.conclusion, [*map(without_untrusted_name, done.suggestions)])
-                return EventText(said.removesuffix("."), done.ended, "mark" if done.is_decided else "plain")
-            causes = text.listed([cause_phrase(each.fault, each.service) for each in done.suggestions])
-            title = f"Suggested by the model: {causes}" if causes else "The model finished without a suggestion"
-            return EventText(title, done.ended)
+            return _model_finished(ModelInvestigation.model_validate(payload))
         case "memory.recalled":
-            recalled = Recalled.model_validate(payload)
-            evidence = [
-                *(each.evidence for each in recalled.testimony),
-                *(each.evidence for each in recalled.experience),
-            ]
-            said = ". ".join(each.what for each in evidence) or "Their causes are unknown"
-            return EventText(f"{text.counted(len(recalled.similar), 'similar incident')} found in memory", said)
+            return _memory_recalled(Recalled.model_validate(payload))
         case "anomalies.detected":
-            anomalies = list_field(payload, "anomalies")
-            services = sorted({text_field(anomaly, "service") for anomaly in anomalies})
-            if not services:
-                return EventText("No abnormal metrics found")
-            return EventText(
-                f"{text.counted(len(anomalies), 'abnormal metric')} found", f"Services: {', '.join(services)}"
-            )
+            return _anomalies_detected(payload)
         case "diagnosis.made":
-            diagnosis = Diagnosis.model_validate(payload)
-            cause = diagnosis.cause
-            if cause is None:
-                advice = f"Next step: {current_wording(diagnosis.next_question)}" if diagnosis.next_question else ""
-                return EventText(
-                    place_text(diagnosis.place) if diagnosis.place else "Root cause unknown", advice, "warn"
-                )
-            return EventText(
-                f"Root cause {diagnosis.verdict}: {cause_words(cause)} ({text.share(cause.probability)})",
-                cause.defect.what
-                if cause.defect
-                else text.full_stop(diagnosis.headline)
-                if diagnosis.headline
-                else f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against",
-                "mark",
-            )
+            return _diagnosis_made(Diagnosis.model_validate(payload))
         case "predictions.made":
             return _predictions(event, [Prediction.model_validate(each) for each in list_field(payload, "predictions")])
         case "predictions.scored":
-            outcomes = [text_field(outcome, "outcome") for outcome in list_field(payload, "outcomes")]
-            counts = [f"{outcomes.count(key)} {said}" for key, said in _PREDICTION_OUTCOMES.items() if key in outcomes]
-            return (
-                EventText("Predictions checked", ", ".join(counts))
-                if counts
-                else EventText("No predictions to check", tone="quiet")
-            )
+            return _predictions_scored(payload)
     return None
 
 
 def about_learning(event: Event) -> EventText | None:
     """Describe a change to the incident memory or to a stated cause. Return None for any other event."""
-    payload, reason, by = event.payload, reason_of(event), text_field(event.payload, "by")
+    payload = event.payload
+    reason = reason_of(event)
+    by = text_field(payload, "by")
     match event.kind:
         case "outcome.remembered":
             remembered = Remembered.model_validate(payload)
@@ -103,10 +62,10 @@ def about_learning(event: Event) -> EventText | None:
             return EventText(f"Outcome stored in memory: {remembered.proof}", capitalised(resolution), "quiet")
         case "memory.corrected":
             correction = Correction.model_validate(payload)
-            said = "nothing was wrong"
+            cause = "nothing was wrong"
             if correction.cause is not None:
-                said = fault_words(correction.cause.fault, correction.cause.service)
-            return EventText(f"{by} corrected the cause of {correction.incident_id}: {said}", reason, "mark")
+                cause = fault_words(correction.cause.fault, correction.cause.service)
+            return EventText(f"{by} corrected the cause of {correction.incident_id}: {cause}", reason, "mark")
         case "cause.labelled":
             label = CauseLabel.model_validate(payload)
             verb = "confirmed" if label.confirms else "corrected"
@@ -118,22 +77,77 @@ def _stage_finished(payload: JsonObject) -> EventText:
     stage = stage_words(text_field(payload, "stage"))
     if error := text_field(payload, "error"):
         return EventText(f"{stage} failed and was skipped", error, "bad")
-    wall, charged = payload.get("wall_ms"), payload.get("clock_seconds")
+    wall_ms = payload.get("wall_ms")
+    clock_seconds = payload.get("clock_seconds")
     parts = []
-    if isinstance(wall, int | float):
-        parts.append(f"computed in {text.milliseconds(wall)}")
-    if isinstance(charged, int | float) and charged:
-        parts.append(f"{text.duration(charged)} on the incident's clock")
+    if isinstance(wall_ms, int | float):
+        parts.append(f"computed in {text.milliseconds(wall_ms)}")
+    if isinstance(clock_seconds, int | float) and clock_seconds:
+        parts.append(f"{text.duration(clock_seconds)} on the incident's clock")
     return EventText(f"{stage} finished", capitalised(", ".join(parts)), "quiet")
 
 
 def _agent_ran(run: AgentRun) -> EventText:
     if run.error:
         return EventText(f"{text.sentence(run.agent)} agent failed", run.error, "bad")
-    read = ", ".join(f"{count:,} {what}" for what, count in run.inputs.items() if count)
-    sure = f", confidence {text.share(run.confidence)}" if run.confidence is not None else ""
-    title = f"{text.sentence(run.agent)} agent ran in {text.milliseconds(run.duration_ms)}{sure}"
-    return EventText(title, f"Read {read}" if read else "", "quiet")
+    inputs = ", ".join(f"{count:,} {what}" for what, count in run.inputs.items() if count)
+    confidence = f", confidence {text.share(run.confidence)}" if run.confidence is not None else ""
+    title = f"{text.sentence(run.agent)} agent ran in {text.milliseconds(run.duration_ms)}{confidence}"
+    return EventText(title, f"Read {inputs}" if inputs else "", "quiet")
+
+
+def _ai_services_asked(answers: AiAnswers) -> EventText:
+    if answers.trouble:
+        title = "Some AI services could not be asked; the response continues without them"
+        return EventText(title, ai_answers_text(answers), "warn")
+    return EventText("AI services were asked in addition to local analysis", ai_answers_text(answers), "quiet")
+
+
+def _model_finished(investigation: ModelInvestigation) -> EventText:
+    if investigation.conclusion is not None:
+        suggestions = [without_untrusted_name(each) for each in investigation.suggestions]
+        title = conclusion_text(investigation.conclusion, suggestions).removesuffix(".")
+        return EventText(title, investigation.ended, "mark" if investigation.is_decided else "plain")
+    causes = text.listed([cause_phrase(each.fault, each.service) for each in investigation.suggestions])
+    title = f"Suggested by the model: {causes}" if causes else "The model finished without a suggestion"
+    return EventText(title, investigation.ended)
+
+
+def _memory_recalled(recalled: Recalled) -> EventText:
+    sentences = [each.evidence.what for each in recalled.testimony]
+    sentences += [each.evidence.what for each in recalled.experience]
+    title = f"{text.counted(len(recalled.similar), 'similar incident')} found in memory"
+    return EventText(title, ". ".join(sentences) or "Their causes are unknown")
+
+
+def _anomalies_detected(payload: JsonObject) -> EventText:
+    anomalies = list_field(payload, "anomalies")
+    if not anomalies:
+        return EventText("No abnormal metrics found")
+    services = sorted({text_field(anomaly, "service") for anomaly in anomalies})
+    return EventText(f"{text.counted(len(anomalies), 'abnormal metric')} found", f"Services: {', '.join(services)}")
+
+
+def _diagnosis_made(diagnosis: Diagnosis) -> EventText:
+    cause = diagnosis.cause
+    if cause is None:
+        title = place_text(diagnosis.place) if diagnosis.place else "Root cause unknown"
+        advice = f"Next step: {current_wording(diagnosis.next_question)}" if diagnosis.next_question else ""
+        return EventText(title, advice, "warn")
+    title = f"Root cause {diagnosis.verdict}: {cause_words(cause)} ({text.share(cause.probability)})"
+    if cause.defect:
+        return EventText(title, cause.defect.what, "mark")
+    if diagnosis.headline:
+        return EventText(title, text.full_stop(diagnosis.headline), "mark")
+    return EventText(title, f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against", "mark")
+
+
+def _predictions_scored(payload: JsonObject) -> EventText:
+    outcomes = [text_field(outcome, "outcome") for outcome in list_field(payload, "outcomes")]
+    counts = [f"{outcomes.count(key)} {phrase}" for key, phrase in _PREDICTION_OUTCOMES.items() if key in outcomes]
+    if not counts:
+        return EventText("No predictions to check", tone="quiet")
+    return EventText("Predictions checked", ", ".join(counts))
 
 
 def _predictions(event: Event, predictions: Sequence[Prediction]) -> EventText:
@@ -153,18 +167,18 @@ def ai_answers_text(answers: AiAnswers) -> str:
     if answers.severity is not None:
         parts.append(f"severity {answers.severity.severity} ({_answered_by(answers, 'classify')})")
     if answers.pattern is not None:
-        parts.append(f"{answers.pattern.category or 'no known pattern'} ({_answered_by(answers, 'match')})")
+        parts.append(f"{answers.pattern.category or 'no answer pattern'} ({_answered_by(answers, 'match')})")
     if answers.analysis is not None:
         parts.append(f"suspected {_suspects(answers.analysis.suspicions)} ({_answered_by(answers, 'analyse')})")
     if answers.investigation is not None:
         suspects = _suspects(answers.investigation.suspicions)
         parts.append(f"investigated {suspects} ({_answered_by(answers, 'investigate')})")
-    for known, what, agent in (
+    for answer, what, agent in (
         (answers.knowledge, "about such incidents", "diagnosis"),
         (answers.guidance, "on how to fix it", "resolution"),
     ):
-        if known is not None:
-            parts.append(f"{_passages(known.passages)} {what} ({_answered_by(answers, 'ask', agent)})")
+        if answer is not None:
+            parts.append(f"{_passages(answer.passages)} {what} ({_answered_by(answers, 'ask', agent)})")
     if answers.similar:
         parts.append(f"{_passages(answers.similar)} on similar incidents")
     if answers.draft is not None:
@@ -183,8 +197,8 @@ def _suspects(suspicions: Sequence[Suspicion]) -> str:
     return ", ".join(f"{each.service}: {text.words(each.fault)}" for each in suspicions) or "nothing"
 
 
-def _passages(found: Sequence[Passage]) -> str:
-    return text.counted(len(found), "passage")
+def _passages(passages: Sequence[Passage]) -> str:
+    return text.counted(len(passages), "passage")
 
 
 def _answered_by(answers: AiAnswers, task: ReasoningTask, agent: str = "") -> str:

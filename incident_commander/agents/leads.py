@@ -1,0 +1,86 @@
+"""Provides the leads (suspected faults) that the voting agents share."""
+
+from ..analysis.anomalies.deviations import Deviation, deviations_seen
+from ..analysis.clues import Clue, Lead
+from ..analysis.root_cause.leads import Leads, leads_in
+from ..analysis.root_cause.reading import reading_of
+from ..analysis.root_cause.resources import jumped, traffic_factor
+from ..analysis.words import sentence
+from ..domain.base import ServiceName
+from ..domain.findings import FaultKind
+from ..domain.telemetry import Observations
+
+PROCESS_FAULTS: frozenset[FaultKind] = frozenset(
+    ("queue_backlog", "slow_instance", "resource_leak", "memory_leak", "connection_pool_exhaustion")
+)
+"""The kinds of fault that are attributed to a process's internal state if traffic has not increased.
+
+Few metrics reveal these faults.
+"""
+RESTART_SUCCESS_PROBABILITY = 0.7
+"""The probability that a restart fixes high CPU usage or a full pool.
+
+A restart ends a runaway loop or a leak, but does not reduce the resources that each request needs.
+"""
+_MIN_LEAK_GROWTH_FACTOR = 2.0
+"""A leak is confirmed if memory usage has grown by this factor, after adjusting for traffic growth."""
+_LEAK_CONCERN = 0.8
+"""How urgent a confirmed leak is, in [0, 1]. It is worth acting on, but less urgent than failing requests."""
+
+
+def leads_to_act_on(telemetry: Observations) -> Leads:
+    """Return the suspected faults that all voting agents use, with added evidence for confirmed memory leaks.
+
+    A leak is confirmed if memory usage has grown much more than traffic. A process without a known memory limit never
+    looks nearly full, so its leak would otherwise be ignored until requests fail.
+    """
+    leads = leads_in(telemetry)
+    deviations = deviations_seen(telemetry)
+    confirmed_leaks = [
+        _leak_lead(deviation)
+        for deviation in deviations
+        if _memory_outgrows_traffic(deviation, deviations)
+        and leads.at(deviation.series.service, "memory_leak") is not None
+    ]
+    return Leads((*leads.leads, *confirmed_leaks), leads.passing)
+
+
+def leads_without_changes(telemetry: Observations) -> Leads:
+    """Return the suspected faults for an agent that does not look at deployments and other changes."""
+    return leads_to_act_on(reading_of(telemetry).without_changes if telemetry.changes else telemetry)
+
+
+def stopped_since(leads: Leads) -> dict[ServiceName, float]:
+    """Return when each stopped service went down, in seconds since the epoch.
+
+    The metrics of such a service may not show the outage yet.
+    """
+    return {lead.service: lead.onset for lead in leads.leads if lead.fault == "service_down"}
+
+
+def strength_by_service(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:
+    """Return, for each service, the strength of its last lead for one of the given kinds of fault."""
+    return {lead.service: lead.strength for lead in leads.leads if lead.fault in faults}
+
+
+def support_for(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:
+    """Return, for each service, the combined strength of the evidence for the given kinds of fault, in [0, 1]."""
+    support: dict[ServiceName, float] = {}
+    for lead in leads.leads:
+        if lead.fault in faults:
+            support[lead.service] = min(1.0, support.get(lead.service, 0.0) + lead.strength)
+    return support
+
+
+def _memory_outgrows_traffic(deviation: Deviation, deviations: tuple[Deviation, ...]) -> bool:
+    """Return whether memory usage without a known limit has gradually grown much more than the traffic."""
+    is_unlimited_memory = deviation.meaning.resource == "memory" and deviation.capacity is None
+    if not deviation.harmful_now or not is_unlimited_memory or jumped(deviation):
+        return False
+    traffic_growth = traffic_factor(deviation.series.service, deviations)
+    return deviation.excursion.latest >= _MIN_LEAK_GROWTH_FACTOR * deviation.excursion.baseline * traffic_growth
+
+
+def _leak_lead(deviation: Deviation) -> Lead:
+    clue = Clue("metrics", sentence(deviation), deviation.score, deviation.onset)
+    return Lead(deviation.series.service, "memory_leak", deviation.onset, (clue,), _LEAK_CONCERN)

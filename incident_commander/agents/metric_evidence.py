@@ -1,0 +1,22 @@
+"""Turns an abnormal metric into evidence that a vote can cite."""
+
+from ..analysis.anomalies.deviations import Deviation
+from ..analysis.words import sentence
+from ..domain.findings import Evidence
+from ..domain.telemetry import Observations, from_epoch
+
+METRIC_WEIGHT = 2.0
+"""The usual evidence weight of a metric that is clearly abnormal. One metric is suggestive, but not conclusive."""
+
+
+def metric_evidence(deviation: Deviation, telemetry: Observations, weight: float | None = None) -> Evidence:
+    """Return a deviation as evidence. By default, its weight is proportional to how abnormal the metric is."""
+    service = deviation.series.service
+    return Evidence(
+        signal="metrics",
+        what=sentence(deviation),
+        when=from_epoch(deviation.onset),
+        service=service,
+        weight=METRIC_WEIGHT * deviation.score if weight is None else weight,
+        provenance=telemetry.provenance_of("metrics", service),
+    )

@@ -1,0 +1,100 @@
+"""Writes the postmortem's summary and its section about the impact."""
+
+from collections.abc import Iterator, Sequence
+
+from ...domain.record import IncidentRecord, impact_now, reopens
+from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import finding_statement
+from ...domain.texts.model_texts import opinion_text
+from ...domain.times import TO_DETECT, TO_RECOVER, IncidentTimes
+from ..alert_history import Firing, around_start, counted_names
+from ..event_text import is_closure
+from .cause import failing_place, plain_cause, stated_cause
+from .fix import ending
+from .markdown import plain, time_of_day
+
+_MAX_SERVICES = 4
+"""The number of service names that the postmortem's two pages have room for."""
+_MAX_IMPACTS = 5
+"""The number of sentences about the business impact that the postmortem's two pages have room for."""
+
+
+def summary(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firing]) -> str:
+    sentences = [
+        *_summary_of_start(record, times, alerts),
+        *_summary_of_cause(record),
+        ending(record),
+        *_summary_of_duration(record, times),
+    ]
+    return " ".join(sentences)
+
+
+def impact_section(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firing]) -> str:
+    lines = []
+    if fingerprints := {each.fingerprint for each in alerts}:
+        services = counted_names(record.incident.services, _MAX_SERVICES)
+        where = f" for {plain(services)}" if services else ""
+        lines.append(f"{text.counted(len(fingerprints), 'alert')} fired{where}.")
+    lines += _measured_impact(record) or ["Impact was not measured."]
+    if (recovery := times.seconds(TO_RECOVER)) is not None:
+        what = "Customers were no longer affected" if times.practice else "The last alert stopped firing"
+        lines.append(f"{what} {text.duration(recovery)} after the start.")
+    if compared := record.comparison:
+        ours, human, nobody = map(text.whole_usd, (compared.ours_usd, compared.human_usd, compared.nobody_usd))
+        lines.append(
+            f"In the simulation, the incident cost {ours}. It cost {human} with a manual response, and {nobody} "
+            "with no response."
+        )
+    return "\n".join(f"- {line}" for line in lines)
+
+
+def _summary_of_start(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firing]) -> Iterator[str]:
+    start = next(each for each in times.moments() if each.label == "Started")
+    delay = times.seconds(TO_DETECT) or 0
+    detected = f"{text.duration(delay)} later" if delay >= 1 else "at once"
+    yield f"At {time_of_day(start.at, times)} UTC, {start.meaning}. The incident was detected {detected}."
+    earlier, since_start = around_start(record, alerts)
+    if since_start:
+        first = since_start[0]
+        about = f': "{plain(first.summary.removesuffix("."), 140)}"' if first.summary else ""
+        yield f"The first alert was {plain(first.name, 60)}{about}."
+    if earlier:
+        yield f"{plain(earlier[0].name, 60)} had begun earlier, at {time_of_day(earlier[0].since, times)}."
+
+
+def _summary_of_cause(record: IncidentRecord) -> list[str]:
+    """Return what the agents and the model concluded, unless a person has stated the cause."""
+    if label := stated_cause(record):
+        return [label]
+    sentences = []
+    diagnosis = record.diagnosis
+    if diagnosis and diagnosis.cause:
+        subject = "The likely root cause" if diagnosis.verdict == "likely" else "The root cause"
+        sentences.append(f"{subject} was {plain_cause(diagnosis.cause)}.")
+    elif diagnosis:
+        sentences += filter(None, (failing_place(record), text.full_stop(plain(finding_statement(diagnosis)))))
+    if opinion := record.model_opinion:
+        sentences.append(plain(opinion_text(opinion)))
+    return sentences
+
+
+def _summary_of_duration(record: IncidentRecord, times: IncidentTimes) -> Iterator[str]:
+    if not times.resolved_at or not times.duration:
+        return
+    reopened = ", including the time until it was reopened" if any(map(reopens, record.events)) else ""
+    end = record.latest("incident.status_changed")
+    how = "closed" if end and is_closure(end) else "resolved"
+    when = time_of_day(times.resolved_at, times)
+    yield f"The incident was {how} at {when}, {times.duration.text} after it started{reopened}."
+
+
+def _measured_impact(record: IncidentRecord) -> list[str]:
+    lines = []
+    if (impact := impact_now(record.events)) is not None:
+        share = text.quantity(impact.failed_share, "ratio")
+        lines.append(f"At the time of the diagnosis, {share} of customer requests failed or were too slow.")
+    assessed = record.assessment.sentences()[:_MAX_IMPACTS] if record.assessment else []
+    lines += [plain(sentence, 160) for sentence in assessed]
+    if assessed and record.incident.ended_at is None:
+        lines.append("This was assessed before the incident was reopened.")
+    return lines

@@ -1,0 +1,61 @@
+"""Writes the postmortem's action items."""
+
+from collections.abc import Iterator
+
+from ...domain.findings import Defect, Diagnosis, Hypothesis
+from ...domain.incident import Incident
+from ...domain.record import IncidentRecord
+from ...domain.texts.fault_texts import cause_words, fault_text
+from ...domain.texts.stored_reasons import current_wording
+from ...domain.times import incident_times
+from ..event_text import closing_of
+from .cause import missing_signals
+from .markdown import plain, plain_sentence
+
+
+def follow_ups(record: IncidentRecord) -> str:
+    """Return the follow-up tasks as a Markdown list.
+
+    If a task already has an issue in the tracker, its text is left unchanged, because the task's ID is derived from
+    that text.
+    """
+    tasks = [plain(str(each.payload["text"]), 2000) for each in record.of_kind("action_item.created")]
+    return "\n".join(f"- [ ] {task}" for task in dict.fromkeys((*tasks, *_tasks(record)))) or "There are none."
+
+
+def _tasks(record: IncidentRecord) -> Iterator[str]:
+    end = record.latest("incident.status_changed")
+    closing = closing_of(end) if end else None
+    closure = closing.closure if closing else ""
+    if closure == "false_alarm":
+        yield "Adjust the alert rule, so that it does not fire when nothing is wrong."
+    diagnosis = record.diagnosis
+    if diagnosis is None or closure in ("false_alarm", "duplicate"):
+        return
+    yield from _tasks_for_cause(diagnosis.cause, record.incident)
+    if diagnosis.defect:
+        yield from _prevention_task(diagnosis.defect)
+    else:
+        yield from _open_question_task(diagnosis, record)
+    if missing := missing_signals(diagnosis):
+        yield f"Connect {missing}, so that the next diagnosis can use them."
+
+
+def _tasks_for_cause(cause: Hypothesis | None, incident: Incident) -> Iterator[str]:
+    if cause is None:
+        yield "Write down the root cause in this postmortem, and decide how to prevent it."
+    elif usual_tasks := fault_text(cause.fault).follow_ups:
+        yield from usual_tasks
+    elif incident.status == "resolved":
+        yield f"Find out what led to the {plain(cause_words(cause), 120)}, and fix it permanently."
+
+
+def _prevention_task(defect: Defect) -> Iterator[str]:
+    if prevention := fault_text(defect.fault).prevention:
+        yield plain(prevention.replace("SERVICE", defect.service))
+
+
+def _open_question_task(diagnosis: Diagnosis, record: IncidentRecord) -> Iterator[str]:
+    question = current_wording(diagnosis.next_question)
+    if question and (diagnosis.cause is not None or incident_times(record).handed_over_at):
+        yield f"Answer: {plain(question, 200)}" if question.endswith("?") else plain_sentence(question, 200)

@@ -1,0 +1,191 @@
+"""Collects the prediction agent's forecasts, and the data that it needs to score plans."""
+
+from collections.abc import Sequence
+
+from pydantic import Field
+
+from ...analysis.anomalies.deviations import Deviation, deviations_seen
+from ...analysis.call_graph import call_graph
+from ...analysis.meaning.metric_kinds import meaning_of
+from ...analysis.root_cause.lead_rules.load_surges import are_repeated
+from ...analysis.root_cause.lead_rules.releases import blamed_release
+from ...analysis.root_cause.leads import Leads
+from ...analysis.root_cause.resources import GROWN, harm_now, is_symptom, onset_of, traffic_factor
+from ...domain.base import ServiceName, Value
+from ...domain.findings import Evidence, Prediction
+from ...domain.telemetry import Observations
+from ..account_opinions import would_help
+from ..case import Case
+from ..cluster_opinions import would_recover
+from ..coverage import coverage
+from ..leads import PROCESS_FAULTS, leads_to_act_on, stopped_since, strength_by_service, support_for
+from ..metric_evidence import metric_evidence
+from ..objections import Objection, adds_load, objections
+from ..opinions import Opinions, opinions
+from ..signs import is_problem
+from .forecasts import predict
+from .loads import Load, measure_loads
+
+_MAX_PREDICTIONS = 6
+"""How many of the most probable predictions are reported. A responder does not read a longer list."""
+_MAX_EVIDENCE = 6
+"""How many of the most abnormal metrics the vote cites, to keep the ballot readable."""
+_STALL_PERSISTENCE = 0.9
+"""The probability that a slow volume or cache does not recover by itself."""
+_TRANSIENT_PERSISTENCE = 0.3
+"""The probability that a problem persists even though there is a reason to expect it to end by itself."""
+
+
+class TimedChange(Value):
+    """A change to a service.
+
+    Attributes:
+        seconds_before_onset: The time from the change to the start of the service's problem, or None if the service is
+            healthy.
+    """
+
+    service: ServiceName
+    reference: str
+    seconds_before_onset: float | None
+
+
+class PredictionFindings(Value):
+    """The forecast of what happens if nobody acts, and the data needed to score plans.
+
+    Attributes:
+        persists: The probability that customers are still affected in ten minutes if nobody acts.
+        traffic_growth: For each unhealthy service, the ratio of its current request rate to its usual rate.
+        in_retry_storm: The services that are in a retry storm, which ends when the service accepts fewer requests.
+        attacked: For each service, the strength of an attack on it, in [0, 1].
+        stalled: For each service, how strongly its volumes have slowed down or its cache hits have dropped, in [0, 1].
+        compromised: For each service, the strength of the evidence that its credentials are misused, in [0, 1].
+        stopped: For each service, the confidence that it has no running instance, in [0, 1].
+        stuck: For each service, the confidence that its processes hang or leak until they are restarted, in [0, 1].
+        bad_releases: The confidence that a release causes the problem, in [0, 1], keyed by `service reference`.
+        calls: The (caller, callee) pairs, which are used to find the load that a plan adds downstream.
+        symptoms: For each service, how abnormal its latency, errors or availability are, in [0, 1].
+    """
+
+    predictions: tuple[Prediction, ...]
+    loads: tuple[Load, ...]
+    changes: tuple[TimedChange, ...]
+    symptoms: dict[ServiceName, float]
+    calls: tuple[tuple[ServiceName, ServiceName], ...]
+    persists: float
+    traffic_growth: dict[ServiceName, float] = {}
+    in_retry_storm: tuple[ServiceName, ...]
+    attacked: dict[ServiceName, float]
+    stalled: dict[ServiceName, float]
+    compromised: dict[ServiceName, float]
+    stopped: dict[ServiceName, float] = {}
+    stuck: dict[ServiceName, float] = {}
+    bad_releases: dict[str, float] = Field(default={}, exclude_if=lambda releases: not releases)
+    series_read: int
+    evidence: tuple[Evidence, ...]
+    confidence: float
+    defect_opinions: Opinions = Opinions()
+    objections: tuple[Objection, ...] = ()
+
+
+def examine(case: Case) -> PredictionFindings:
+    """Forecast every persistent symptom and every resource that has a limited capacity."""
+    telemetry = case.observations
+    deviations = deviations_seen(telemetry)
+    symptoms = [each for each in deviations if each.harmful_now and is_symptom(each)]
+    symptom_scores = _worst_scores(symptoms)
+    onsets = _problem_onsets(deviations)
+    loads, trends = measure_loads(telemetry)
+    predictions = predict(case, trends, symptoms)
+    leads = leads_to_act_on(telemetry)
+    graph = call_graph(telemetry)
+    release = blamed_release(telemetry)
+    defect_opinions = opinions(case, would_recover, would_help)
+    metrics = [metric_evidence(each, telemetry) for each in deviations[:_MAX_EVIDENCE]]
+    metric_confidence = max((each.score for each in deviations), default=coverage(telemetry))
+    return PredictionFindings(
+        predictions=tuple(predictions[:_MAX_PREDICTIONS]),
+        loads=tuple(sorted(loads, key=lambda load: (-load.exhaustion, load.service, load.resource))),
+        changes=_timed_changes(telemetry, stopped_since(leads) | onsets),
+        symptoms=symptom_scores,
+        calls=telemetry.topology.calls,
+        persists=max(_persistence(case, leads), _full_disk_probability(predictions, loads)),
+        traffic_growth={name: traffic_factor(name, deviations) for name in symptom_scores.keys() | onsets.keys()},
+        in_retry_storm=tuple(sorted(name for name in symptom_scores if are_repeated(name, deviations, graph))),
+        attacked=strength_by_service(leads, "attack_traffic"),
+        stalled=_stalled(leads),
+        compromised=_compromised(leads),
+        stopped=_stopped(leads),
+        stuck=_stuck(leads, deviations),
+        bad_releases={f"{release.service} {release.change.reference}": release.certainty} if release else {},
+        series_read=len(telemetry.metrics),
+        defect_opinions=defect_opinions,
+        objections=objections(telemetry, adds_load),
+        evidence=(*defect_opinions.evidence, *metrics),
+        confidence=max(defect_opinions.confidence, metric_confidence),
+    )
+
+
+def _worst_scores(symptoms: Sequence[Deviation]) -> dict[ServiceName, float]:
+    scores: dict[ServiceName, float] = {}
+    for symptom in symptoms:
+        service = symptom.series.service
+        scores[service] = max(scores.get(service, 0.0), min(1.0, symptom.score))
+    return scores
+
+
+def _problem_onsets(deviations: Sequence[Deviation]) -> dict[ServiceName, float]:
+    """Return when the problem of each unhealthy service began, in seconds since the epoch."""
+    by_service: dict[ServiceName, list[Deviation]] = {}
+    for deviation in deviations:
+        if is_problem(deviation):
+            by_service.setdefault(deviation.series.service, []).append(deviation)
+    return {service: onset_of(tuple(problems)) for service, problems in by_service.items()}
+
+
+def _timed_changes(telemetry: Observations, onsets: dict[ServiceName, float]) -> tuple[TimedChange, ...]:
+    changes = []
+    for change in telemetry.changes:
+        if change.service is None or change.kind not in ("deploy", "config", "flag", "commit"):
+            continue
+        onset = onsets.get(change.service)
+        seconds = onset - change.at.timestamp() if onset is not None else None
+        changes.append(TimedChange(service=change.service, reference=change.reference, seconds_before_onset=seconds))
+    return tuple(changes)
+
+
+def _persistence(case: Case, leads: Leads) -> float:
+    """Return the probability that the current impact continues, or that a fault exists which does not end by itself."""
+    impact = harm_now(deviations_seen(case.observations), case.impact)
+    release = blamed_release(case.observations)
+    return max(
+        impact * (1.0 - (1.0 - _TRANSIENT_PERSISTENCE) * leads.passes),
+        release.certainty if release else 0.0,
+        *_compromised(leads).values(),
+        *_stopped(leads).values(),
+        *(_STALL_PERSISTENCE * strength for strength in _stalled(leads).values()),
+    )
+
+
+def _full_disk_probability(predictions: Sequence[Prediction], loads: Sequence[Load]) -> float:
+    """Return the probability that a disk is full now or will be soon. A disk does not empty by itself."""
+    predicted = [each.probability for each in predictions if meaning_of(each.metric, each.unit).resource == "disk"]
+    measured = [load.exhaustion for load in loads if load.resource == "disk" and load.onset is not None]
+    return max([*predicted, *measured], default=0.0)
+
+
+def _stalled(leads: Leads) -> dict[ServiceName, float]:
+    return strength_by_service(leads, "node_failure", "cache_failure")
+
+
+def _compromised(leads: Leads) -> dict[ServiceName, float]:
+    return strength_by_service(leads, "credential_compromise")
+
+
+def _stopped(leads: Leads) -> dict[ServiceName, float]:
+    return {lead.service: lead.strength * lead.concern for lead in leads.leads if lead.fault == "service_down"}
+
+
+def _stuck(leads: Leads, deviations: tuple[Deviation, ...]) -> dict[ServiceName, float]:
+    """Return the evidence for a hang or a leak in each service whose traffic has not grown."""
+    support = support_for(leads, *PROCESS_FAULTS)
+    return {name: strength for name, strength in support.items() if traffic_factor(name, deviations) < GROWN}

@@ -1,0 +1,229 @@
+"""Builds the plans for a cause that metrics, logs or changes show, from the actions for its kind of fault."""
+
+from collections.abc import Iterator
+
+from ...actions.catalogue import ActionSpec, OutOfBounds
+from ...analysis.anomalies.deviations import deviations_seen
+from ...analysis.root_cause.lead_rules.releases import blamed_release
+from ...analysis.root_cause.reading import IncidentReading, reading_of
+from ...domain.base import ServiceName
+from ...domain.findings import FaultKind, Hypothesis
+from ...domain.plan import Action, ActionName, Argument, Plan
+from ...domain.telemetry import Change, Observations
+from ...domain.texts.fault_texts import hypothesis_phrase
+from ..cures import why_useless
+from ..plan_warnings import releases_after, with_warnings
+from ..signs import Signs
+from ..verification import checks_for
+from .planning import PlanningContext, PlanOrReason
+from .suitability import MAX_NORMAL_TRAFFIC_GROWTH, WAITING_FAULTS, outgrows_scaling, suits_filler, unmet_precondition
+
+_LOAD_FAULTS: frozenset[FaultKind] = frozenset(("overload", "connection_pool_exhaustion", "queue_backlog"))
+"""The kinds of fault that increased traffic can cause."""
+_LEAKS: frozenset[FaultKind] = frozenset(("memory_leak", "resource_leak"))
+"""The kinds of fault that a restart relieves temporarily, even if they were caused by a release."""
+_RESTART_IS_LAST_RESORT: frozenset[FaultKind] = _LOAD_FAULTS | {"node_failure", "cache_failure"}
+"""The kinds of fault whose cause usually lies outside the process, so that other actions are tried first."""
+
+
+def plans_for_cause(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
+    """Yield a plan for each action that could fix a cause, best first, or the reason why it was ruled out."""
+    actions = sorted(_actions_for(cause, context), key=lambda name: _rank(name, cause, context))
+    for name in actions:
+        if name == "restart" and (reason := _why_no_restart(cause, context)):
+            yield f"A restart of {cause.service} was ruled out. {reason}"
+            continue
+        for target in _targets(name, cause, context.telemetry):
+            yield plan_action(name, target, cause, context)
+
+
+def plan_action(name: ActionName, target: ServiceName, cause: Hypothesis, context: PlanningContext) -> PlanOrReason:
+    """Return a plan for an action on a target, or a sentence that explains why the action was ruled out."""
+    if reason := _why_not_applicable(name, target, context):
+        return reason
+    telemetry = context.telemetry
+    catalogue = context.catalogue
+    spec = catalogue[name]
+    signs = context.signs[target]
+    arguments: dict[str, Argument] = {}
+    if name == "rollback":
+        arguments["reference"] = _change_to_roll_back(signs, cause, telemetry)
+        if not arguments["reference"]:
+            return f"{spec.noun} was ruled out. No change to the configuration of {target} is suspected."
+    try:
+        action = catalogue.action(name, target, arguments)
+        catalogue.check(action, telemetry.topology.kind_of(target))
+        undo = catalogue.undo(action)
+    except OutOfBounds as error:
+        return str(error)
+    if name == "rollback" and (later := _later_aws_release(action, telemetry)):
+        return f"{spec.noun} was ruled out. It would undo the later deployment {later.reference} instead of the cause."
+    checks = checks_for(target, spec, deviations_seen(telemetry), telemetry, _services_relieved(action, cause, context))
+    if not checks:
+        return f"{spec.noun} was ruled out. No metric of {target} could show whether it worked."
+    plan = Plan(
+        action=action,
+        addresses=cause.fault,
+        undo=undo,
+        reversible=spec.reversible,
+        checks=checks,
+        rationale=_rationale(spec, action, cause, signs),
+    )
+    return with_warnings(plan, telemetry)
+
+
+def _actions_for(cause: Hypothesis, context: PlanningContext) -> list[ActionName]:
+    kind = context.telemetry.topology.kind_of(cause.service)
+    # A higher memory limit needs the OOM kills that only a defect shows.
+    usual_actions = context.catalogue.for_fault(cause.fault, kind)
+    names: list[ActionName] = [name for name in usual_actions if name != "raise_memory"]
+    if cause.fault == "attack_traffic" and "block_sources" not in names:
+        names.append("block_sources")  # at the entry point, whatever the target of the attack
+    began_with_change = cause.change is not None or _was_stopped_by_change(cause, context)
+    if began_with_change and "rollback" not in names and kind in context.catalogue["rollback"].target_kinds:
+        names.append("rollback")  # rolling back a change removes its effects, whatever they are
+    if any(change.failure and change.reference == cause.change for change in context.telemetry.changes):
+        return [name for name in names if name == "rollback"]  # new instances of this release would fail too
+    return names
+
+
+def _was_stopped_by_change(cause: Hypothesis, context: PlanningContext) -> bool:
+    signs = context.signs.get(cause.service)
+    return cause.fault == "service_down" and signs is not None and bool(signs.suspected_changes)
+
+
+def _rank(name: ActionName, cause: Hypothesis, context: PlanningContext) -> tuple[bool | float, ...]:
+    """Return the key that sorts the best action first: by its drawbacks, from the most serious, and then by risk."""
+    signs = context.signs.get(cause.service)
+    is_change_suspected = signs is not None and bool(signs.suspected_changes)
+    keeps_suspected_change = is_change_suspected and name != "rollback"
+    undoes_innocent_change = not is_change_suspected and name == "rollback"
+    lets_attack_continue = name != "block_sources"
+    is_last_resort = name == "restart" and cause.fault in _RESTART_IS_LAST_RESORT
+    standby_would_fill_too = name == "failover" and cause.fault == "disk_full"
+    is_wrong_for_data = signs is not None and not suits_filler(name, signs.filler)
+    adds_too_little = name == "scale_out" and signs is not None and outgrows_scaling(signs)
+    return (
+        keeps_suspected_change,
+        undoes_innocent_change,
+        lets_attack_continue,
+        is_last_resort,
+        standby_would_fill_too,
+        is_wrong_for_data,
+        adds_too_little,
+        context.catalogue[name].risk,
+    )
+
+
+def _why_no_restart(cause: Hypothesis, context: PlanningContext) -> str:
+    """Explain why a restart would not help in this case, or return an empty string if it could."""
+    likely_cause = context.diagnosis.cause
+    if likely_cause is not None and likely_cause != cause:
+        return f"The likely cause is {hypothesis_phrase(likely_cause)}."
+    signs = context.signs.get(cause.service)
+    if signs is None:
+        return ""
+    change_acts_at_once = cause.change is not None and cause.fault not in _LEAKS
+    pool_was_resized = cause.fault in WAITING_FAULTS and signs.reconfigured
+    if change_acts_at_once or pool_was_resized or _was_stopped_by_change(cause, context):
+        return "The problem began with a change, and new instances would run with the same change."
+    if cause.fault in _LOAD_FAULTS and _load_growth(cause, context) > MAX_NORMAL_TRAFFIC_GROWTH:
+        return "It receives more requests than usual, and they would continue after a restart."
+    if cause.fault in WAITING_FAULTS and signs.explained_by is not None:
+        return f"Its connections are waiting for {signs.explained_by.dependency}."
+    return ""
+
+
+def _load_growth(cause: Hypothesis, context: PlanningContext) -> float:
+    """Return the factor by which the requests or the messages for the suspected service have grown."""
+    signs = context.signs
+    queues = [queue for queue in _queues_of(cause, context.telemetry) if queue in signs]
+    return max([signs[cause.service].surge, *(signs[queue].traffic_growth for queue in queues)])
+
+
+def _queues_of(cause: Hypothesis, telemetry: Observations) -> tuple[ServiceName, ...]:
+    """Return the queues that the suspected service consumes, if the fault is a queue backlog."""
+    if cause.fault != "queue_backlog":
+        return ()
+    reading = IncidentReading(telemetry)
+    return tuple(name for name in sorted(reading.names) if cause.service in reading.consumers(name))
+
+
+def _targets(name: ActionName, cause: Hypothesis, telemetry: Observations) -> list[ServiceName]:
+    """Return the services that the action could be applied to, in order of preference.
+
+    Most actions apply only to the suspected service. For `block_sources`, the edge services come first, because attack
+    traffic is best blocked at the edge.
+    """
+    if name != "block_sources":
+        return [cause.service]
+    edges = [each.name for each in telemetry.topology.services if each.kind == "edge" and each.name != cause.service]
+    return [*sorted(edges), cause.service]
+
+
+def _why_not_applicable(name: ActionName, target: ServiceName, context: PlanningContext) -> str:
+    """Explain why the state of the target rules an action out, or return an empty string if it does not."""
+    spec = context.catalogue[name]
+    unrelated = {note.object for note in context.diagnosis.side_notes}
+    defects = [each for each in context.defects if each.service == target or each.object not in unrelated]
+    if reason := why_useless(name, target, defects, context.graph):
+        return f"{spec.noun} was ruled out for {target}. {reason}"
+    if name == "failover" and context.telemetry.topology.established().kind_of(target) == "unknown":
+        return f"{spec.noun} was ruled out. No standby of {target} is known."
+    if target not in context.signs:
+        return f"{spec.noun} was ruled out. There is no data about {target}."
+    if reason := unmet_precondition(context.signs[target], spec.preconditions):
+        return f"{spec.noun} was ruled out. {reason}"
+    return ""
+
+
+def _change_to_roll_back(signs: Signs, cause: Hypothesis, telemetry: Observations) -> str:
+    """Return the reference of the change to roll back.
+
+    This is the suspected change or, if no change is suspected, the newest deployment. Return an empty string if there
+    is neither. A change that was made after the first symptoms is never chosen.
+    """
+    diagnosed = [change for change in signs.deploys if change.reference == cause.change]
+    suspected = [review.change for review in signs.suspected_changes]
+    releases = [change for change in signs.deploys if change.kind == "deploy"]
+    first_symptoms = reading_of(telemetry).first_alerted
+    for change in (*diagnosed, *suspected, *releases):
+        if not first_symptoms.precede(change):
+            return change.reference
+    return ""
+
+
+def _later_aws_release(rollback: Action, telemetry: Observations) -> Change | None:
+    """Return a later deployment of an ECS service or a Lambda function, which go back by only one release."""
+    resources = (each for account in telemetry.accounts for each in account.of("ecs_service", "lambda_function"))
+    if not any(resource.service == rollback.target for resource in resources):
+        return None
+    later = releases_after(rollback, telemetry)
+    return later[-1] if later else None
+
+
+def _services_relieved(action: Action, cause: Hypothesis, context: PlanningContext) -> tuple[ServiceName, ...]:
+    """Return the services whose metrics can show that the action worked."""
+    services = (cause.service, *_queues_of(cause, context.telemetry))
+    release = blamed_release(context.telemetry) if action.name == "rollback" else None
+    if release and release.service == action.target:
+        # A bad release may affect only its callers.
+        return (*services, *context.graph.dependents(action.target))
+    return services
+
+
+def _rationale(spec: ActionSpec, action: Action, cause: Hypothesis, signs: Signs) -> str:
+    """Return the rationale that is signed as part of the plan. People are shown the text from `plan_reason` instead."""
+    purpose = f"{spec.word} {action.target} ({spec.summary})"
+    if cause.probability > 0:
+        fault = cause.fault.replace("_", " ")
+        purpose += f", because of {fault} of {cause.service} with probability {cause.probability:.0%}"
+    else:
+        purpose += ": the trouble shows there, but no cause was found"
+    if action.name == "rollback":
+        reference = action.arguments["reference"]
+        reasons = [review.reason for review in signs.suspected_changes if review.change.reference == reference]
+        suspicion = reasons[0] if reasons else "nothing but its time speaks against it"
+        purpose += f"; deploy {reference}: {suspicion}"
+    undo = "can be taken back" if spec.reversible else "cannot be taken back"
+    return f"{purpose[0].upper()}{purpose[1:]}. It {undo}; while it runs {spec.disturbs:.0%} of the capacity is away."

@@ -1,0 +1,100 @@
+"""Builds the plans that fix a defect in a Kubernetes cluster or an AWS account."""
+
+from ...actions.catalogue import Catalogue, OutOfBounds
+from ...actions.settings import setting_named
+from ...analysis.anomalies.deviations import deviations_seen
+from ...domain.base import ServiceName
+from ...domain.findings import Cure, Defect, Hypothesis
+from ...domain.plan import Action, Argument, Plan
+from ..cures import MORE_MEMORY, cure_for, target_of
+from ..plan_warnings import with_warnings
+from ..verification import checks_for, checks_for_cure
+from ..workloads import Running, running
+from .planning import PlanningContext, PlanOrReason
+
+
+def plans_for_defect(defect: Defect, cause: Hypothesis, context: PlanningContext) -> list[PlanOrReason]:
+    """Return a plan for each way to fix a defect, or the reason why it was ruled out."""
+    if defect.cures:
+        return [_plan_aws_cure(cure, defect, cause, context) for cure in defect.cures]
+    return [plan_cluster_fix(defect, cause, context)]
+
+
+def plan_cluster_fix(defect: Defect, cause: Hypothesis, context: PlanningContext) -> PlanOrReason:
+    """Return the plan that fixes a Kubernetes defect, or a sentence that explains why there is none."""
+    name = cure_for(defect)
+    if name is None:
+        return f"No action can remove this defect. {defect.fix}"
+    telemetry = context.telemetry
+    catalogue = context.catalogue
+    spec = catalogue[name]
+    target = running(telemetry.clusters, defect.service)
+    if target is None:
+        return f"{spec.noun} was ruled out. The name {defect.service} matches no workload, or more than one."
+    arguments: dict[str, Argument] = {}
+    if name == "rollback":
+        arguments["reference"] = target.reference_from(defect.rollout)
+    elif name == "raise_memory":
+        if not _template_limits_memory(target):
+            return f"{spec.noun} was ruled out. The pod template of {target.name} sets no memory limit."
+        arguments["factor"] = MORE_MEMORY
+    try:
+        action = catalogue.action(name, defect.service, arguments)
+        catalogue.check(action, None if spec.any_workload else telemetry.topology.kind_of(defect.service))
+    except OutOfBounds as error:
+        return str(error)
+    plan = Plan(
+        action=action,
+        addresses=cause.fault,
+        undo=catalogue.undo(action),
+        reversible=spec.reversible,
+        checks=checks_for(defect.service, spec, deviations_seen(telemetry), telemetry, defect=defect),
+        rationale=f"{spec.verb} {defect.service} ({spec.summary}). {defect.what}",
+    )
+    return with_warnings(plan, telemetry, defect)
+
+
+def _template_limits_memory(target: Running) -> bool:
+    """Return whether the pod template limits the memory of the OOM-killed containers, or else of the main one."""
+    template = target.workload.template
+    limited = {container.name for container in template.spec.every if "memory" in container.resources.limits}
+    return limited.issuperset(target.killed or (template.main.name,))
+
+
+def _plan_aws_cure(cure: Cure, defect: Defect, cause: Hypothesis, context: PlanningContext) -> PlanOrReason:
+    """Return the plan for one cure of an AWS defect, or a sentence that explains why it was ruled out."""
+    telemetry = context.telemetry
+    spec = context.catalogue[cure.action]
+    target = target_of(cure, defect, telemetry)
+    if cure.action == "rollback" and all(change.reference != defect.rollout for change in telemetry.changes):
+        return f"{spec.noun} was ruled out. No deployment of {target} is known."
+    if cure.action == "restore_setting" and not _may_restore(cure):
+        return f"{spec.noun} was ruled out. A person has to change {cure.setting} of {target}."
+    try:
+        action = _aws_action(cure, defect, target, context.catalogue)
+    except OutOfBounds as error:
+        return str(error)
+    relieved = (defect.service, *defect.affected, *context.incident.services)
+    plan = Plan(
+        action=action,
+        addresses=cause.fault,
+        undo=context.catalogue.undo(action),
+        reversible=spec.reversible,
+        checks=checks_for_cure(target, spec, telemetry, relieved),
+        rationale=f"{spec.verb} {target} ({spec.summary}). {defect.what}",
+        cure=cure,
+    )
+    return with_warnings(plan, telemetry, defect)
+
+
+def _may_restore(cure: Cure) -> bool:
+    """Return whether the setting may be changed automatically, both to its previous value and back again."""
+    setting = setting_named(cure.setting)
+    return setting is not None and setting.accepts(cure.previous) and setting.accepts(cure.current)
+
+
+def _aws_action(cure: Cure, defect: Defect, target: ServiceName, catalogue: Catalogue) -> Action:
+    if cure.action == "restore_setting":
+        return catalogue.restoring(target, cure)
+    arguments: dict[str, Argument] = {"reference": defect.rollout} if cure.action == "rollback" else {}
+    return catalogue.action(cure.action, target, arguments)

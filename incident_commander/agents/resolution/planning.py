@@ -1,0 +1,25 @@
+"""Defines the input and the result of building one plan."""
+
+from ...actions.catalogue import Catalogue
+from ...analysis.call_graph import call_graph
+from ...domain.findings import Diagnosis
+from ...domain.plan import Plan
+from ..case import Case
+from ..cures import defects_seen
+from ..signs import read_signs
+
+PlanOrReason = Plan | str
+"""A plan, or a sentence that explains why its action was ruled out."""
+
+
+class PlanningContext:
+    """Everything that plans are built from. The telemetry is analysed once for all of them."""
+
+    def __init__(self, case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> None:
+        self.incident = case.incident
+        self.telemetry = case.observations
+        self.diagnosis = diagnosis
+        self.catalogue = catalogue
+        self.signs = read_signs(self.telemetry)
+        self.defects = defects_seen(self.telemetry)
+        self.graph = call_graph(self.telemetry)

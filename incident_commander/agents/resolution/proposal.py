@@ -1,0 +1,154 @@
+"""Chooses the plans that the agents vote on."""
+
+from collections.abc import Callable, Iterable, Iterator
+
+from ...actions.catalogue import Catalogue
+from ...domain.base import ServiceName, Value
+from ...domain.findings import Diagnosis, Hypothesis
+from ...domain.plan import Action, ActionName, Plan
+from ...domain.telemetry import Observations
+from ..case import Case
+from ..signs import Signs
+from .action_plans import plan_action, plans_for_cause
+from .defect_plans import plan_cluster_fix, plans_for_defect
+from .planning import PlanningContext, PlanOrReason
+
+MAX_PLANS = 6
+"""The maximum number of plans to propose, including the plan to do nothing. A person must be able to compare them."""
+_MAX_CAUSES = 3
+"""How many of the most likely causes get plans. More would crowd out the alternative plans for the first cause."""
+_MIN_CAUSE_PROBABILITY = 0.04
+"""A cause that is less likely than this gets no plan, because no voter would choose that plan."""
+_MAX_FALLBACK_PLANS = 2
+"""How many plans to propose if none fits a cause. Two are enough to give the voters a choice."""
+_NEED_A_CAUSE: tuple[ActionName, ...] = ("restart", "raise_memory")
+"""The actions that are never proposed without a cause. A restart cannot be undone and destroys evidence."""
+
+
+class Proposal(Value):
+    """The candidate plans, with the most promising first and the plan to do nothing last.
+
+    There are at least two plans if any action is possible.
+
+    Attributes:
+        ruled_out: The actions that were considered but not proposed, with the reasons.
+        confidence: The total probability of the causes that the plans address.
+    """
+
+    plans: tuple[Plan, ...]
+    ruled_out: tuple[str, ...]
+    confidence: float
+
+
+def propose(case: Case, diagnosis: Diagnosis, catalogue: Catalogue) -> Proposal:
+    """Propose plans for the most likely causes, within the limits of the action catalogue.
+
+    Every plan meets its preconditions, includes its rollback, and has a check that can verify it. If the cause is a
+    defect in a cluster or an AWS account, only the fixes for that defect are proposed.
+    """
+    context = PlanningContext(case, diagnosis, catalogue)
+    causes = _causes_to_address(diagnosis)
+    shortlist = _Shortlist()
+    for cause in causes:
+        for candidate in _candidates(cause, context):
+            shortlist.add(candidate)
+    if not shortlist.plans and context.telemetry.metrics and not any(cause.defect for cause in causes):
+        _add_fallbacks(shortlist, causes, context)
+    plans = shortlist.plans[: MAX_PLANS - 1]
+    return Proposal(
+        plans=(*plans, tell_a_person()),
+        ruled_out=tuple(dict.fromkeys(shortlist.ruled_out)),
+        confidence=_probability_addressed(causes, plans, context.telemetry),
+    )
+
+
+def tell_a_person() -> Plan:
+    """Return the plan to do nothing and notify a person."""
+    return Plan(
+        action=None,
+        addresses=None,
+        undo=None,
+        reversible=True,
+        checks=(),
+        rationale="Do nothing and tell a person: right when nothing is wrong, or when nothing here would mend it.",
+    )
+
+
+def doable(plans: tuple[Plan, ...], offers: Callable[[Action], bool]) -> tuple[Plan, ...]:
+    """Return the plans that this installation can run.
+
+    If the installation cannot run any of them, return all the plans, so that they can be suggested to a person.
+    """
+    runnable = tuple(plan for plan in plans if plan.action is None or offers(plan.action))
+    return runnable if any(plan.action for plan in runnable) else plans
+
+
+class _Shortlist:
+    """The distinct plans so far, and the reasons why other actions were ruled out."""
+
+    def __init__(self) -> None:
+        self.plans: list[Plan] = []
+        self.ruled_out: list[str] = []
+
+    def add(self, candidate: PlanOrReason) -> None:
+        if isinstance(candidate, str):
+            self.ruled_out.append(candidate)
+        elif not any(_repeats(candidate, plan) for plan in self.plans):
+            self.plans.append(candidate)
+
+
+def _repeats(candidate: Plan, earlier: Plan) -> bool:
+    return candidate.action == earlier.action and candidate.cure in (None, earlier.cure)
+
+
+def _causes_to_address(diagnosis: Diagnosis) -> list[Hypothesis]:
+    if diagnosis.cause is not None and diagnosis.cause.defect is not None:
+        return [diagnosis.cause]
+    return [cause for cause in diagnosis.hypotheses[:_MAX_CAUSES] if cause.probability >= _MIN_CAUSE_PROBABILITY]
+
+
+def _candidates(cause: Hypothesis, context: PlanningContext) -> Iterator[PlanOrReason]:
+    if cause.defect is not None:
+        yield from plans_for_defect(cause.defect, cause, context)
+        return
+    yield from plans_for_cause(cause, context)
+    if cause.fault == "memory_leak" and cause.change is None:
+        # There is no release to roll back, but a higher memory limit delays the next OOM kill.
+        for defect in context.defects:
+            if (defect.service, defect.fault) == (cause.service, "out_of_memory") and not defect.account:
+                yield plan_cluster_fix(defect, cause, context)
+
+
+def _add_fallbacks(shortlist: _Shortlist, causes: list[Hypothesis], context: PlanningContext) -> None:
+    """Add whatever is possible in the services with symptoms, so that the voters have something to reject."""
+    for suspect in (*causes, *_most_abnormal_first(context.signs.values())):
+        kind = context.telemetry.topology.kind_of(suspect.service)
+        for name, spec in context.catalogue.proposed.items():
+            if len(shortlist.plans) >= _MAX_FALLBACK_PLANS:
+                return
+            if kind in spec.target_kinds and name not in _NEED_A_CAUSE:
+                shortlist.add(plan_action(name, suspect.service, suspect, context))
+
+
+def _most_abnormal_first(services: Iterable[Signs]) -> list[Hypothesis]:
+    """Return each service as a suspect with an unknown fault."""
+    worst_scores = {each.service: max((d.score for d in each.deviations), default=0.0) for each in services}
+    ranked = sorted(worst_scores, key=lambda service: (-worst_scores[service], service))
+    return [
+        Hypothesis(rank=rank, service=service, fault="unknown", probability=0.0)
+        for rank, service in enumerate(ranked, start=1)
+    ]
+
+
+def _probability_addressed(causes: list[Hypothesis], plans: list[Plan], telemetry: Observations) -> float:
+    addressed = {(service, plan.addresses) for plan in plans for service in _services_fixed(plan, telemetry)}
+    return min(1.0, sum(cause.probability for cause in causes if (cause.service, cause.fault) in addressed))
+
+
+def _services_fixed(plan: Plan, telemetry: Observations) -> tuple[ServiceName, ...]:
+    """Return the services whose problems a plan is meant to fix."""
+    if plan.action is None:
+        return ()
+    target = plan.action.target
+    behind = telemetry.topology.callees(target) if plan.action.name == "block_sources" else ()
+    return (target, *behind)

@@ -1,0 +1,79 @@
+"""Defines all the checks of a plan, by combining recovery checks and safety checks."""
+
+from collections.abc import Sequence
+from itertools import islice
+
+from ...actions.catalogue import ActionSpec
+from ...analysis.anomalies.deviations import Deviation, deviations_seen
+from ...domain.base import ServiceName
+from ...domain.findings import Defect
+from ...domain.plan import Check
+from ...domain.telemetry import Observations
+from ..workloads import running
+from .guards import MAX_GUARDS, guards_for_action, instance_guards, request_guards
+from .recovery_checks import any_symptom_check, recovery_checks
+from .samples import value_now
+from .workload_checks import workload_guard, workload_recovery_check
+
+
+def checks_for(
+    target: ServiceName,
+    spec: ActionSpec,
+    deviations: Sequence[Deviation],
+    telemetry: Observations,
+    relieves: tuple[ServiceName, ...] = (),
+    defect: Defect | None = None,
+) -> tuple[Check, ...]:
+    """Define an action's checks. They verify that the target recovers and that customer impact does not increase.
+
+    Args:
+        deviations: The abnormal metrics. Each threshold is set between the baseline and the current value.
+        relieves: Other services that the action should help. Their metrics can also verify it.
+        defect: The Kubernetes defect that the action should fix.
+
+    Returns:
+        Up to two checks of metrics that must improve, and up to two safety checks (guards). If the alert's rule is
+            trusted, there is also a check of the alert's metric. The guards watch the edge services, or the target if
+            no edge service has metrics. For a Kubernetes workload, the pods are checked too. If no metric is suitable
+            for a safety check, the pods are also used for that. The result is empty if the action's success or side
+            effects could not be measured. Such an action must not be proposed.
+    """
+    checks = recovery_checks((target, *relieves), spec, deviations, telemetry)
+    guards = guards_for_action(target, telemetry)
+    workload = running(telemetry.clusters, target) if spec.patches else None
+    if workload is not None:
+        # Healthy pods prove no fix, and a pod that fails for another reason must not fail a fix that metrics prove.
+        pods_must_stay_healthy = workload.is_complete and bool(checks)
+        only_pods_show_problem = not workload.is_complete and not checks
+        if defect or pods_must_stay_healthy or only_pods_show_problem:
+            checks.append(workload_recovery_check(target, workload, defect, spec))
+        guards = guards or (workload_guard(target, workload),)
+    return (*checks, *guards) if checks and guards else ()
+
+
+def checks_for_cure(
+    target: ServiceName, spec: ActionSpec, telemetry: Observations, relieves: tuple[ServiceName, ...]
+) -> tuple[Check, ...]:
+    """Define the checks for the cure of an AWS defect, whose target may have no metrics of its own.
+
+    The cure removes the cause, so any symptom in the services that it `relieves` can verify it, including traffic that
+    has stopped. An action that always needs approval may run without a safety check if no service has a suitable
+    metric. The result is empty if the cure cannot be verified. The cure is then only recommended.
+    """
+    services = tuple(dict.fromkeys((target, *relieves)))
+    now = telemetry.window.end
+    deviations = [each for each in deviations_seen(telemetry) if value_now(each.series, now) is not None]
+    checks = recovery_checks(services, spec, deviations, telemetry) or any_symptom_check(services, spec, deviations)
+    nearby_guards = (guard for service in services for guard in request_guards(service, telemetry))
+    guards = guards_for_action(target, telemetry) or tuple(islice(nearby_guards, MAX_GUARDS))
+    always_needs_approval = spec.approval_only or not spec.reversible
+    return (*checks, *guards) if checks and (guards or always_needs_approval) else ()
+
+
+def guards_for_risk(target: ServiceName, telemetry: Observations) -> tuple[Check, ...]:
+    """Define the safety checks for the fix of a risk, whose target may have no request metrics."""
+    if guards := guards_for_action(target, telemetry):
+        return guards
+    if workload := running(telemetry.clusters, target):
+        return (workload_guard(target, workload),)
+    return tuple(instance_guards(target, telemetry))

@@ -1,0 +1,99 @@
+"""Registers a plan's checks when its action starts, and evaluates them afterwards."""
+
+from collections.abc import Sequence
+from datetime import datetime
+
+from ...domain.cluster import ClusterState
+from ...domain.plan import Check, CheckOutcome, Registered
+from ...domain.telemetry import MetricSeries
+from .guards import guard_threshold
+from .metric_watch import MetricWatch, satisfies
+from .samples import MIN_SAMPLES, samples_between, value_now
+from .workload_checks import WorkloadWatch, register_workload_check, workload_has_recovered
+
+
+def at_action(
+    checks: Sequence[Check], series: Sequence[MetricSeries], now: datetime, clusters: Sequence[ClusterState] = ()
+) -> tuple[Registered, ...]:
+    """Register the checks with the values measured immediately before the action.
+
+    Each safety check's threshold is recalculated, so that the action is not blamed if the problem has grown since the
+    plan was made. The other checks stay as the agents approved them.
+    """
+    by_name = {(each.service, each.metric): each for each in series}
+    return tuple(
+        register_workload_check(check, clusters)
+        if check.workload
+        else _register_metric_check(check, by_name.get((check.service, check.metric)), now)
+        for check in checks
+    )
+
+
+def kept_already(
+    checks: Sequence[Check], series: Sequence[MetricSeries], now: datetime, clusters: Sequence[ClusterState] = ()
+) -> bool:
+    """Return whether everything that the action should improve has already recovered."""
+    by_name = {(each.service, each.metric): each for each in series}
+
+    def has_recovered(check: Check) -> bool:
+        if check.workload:
+            return workload_has_recovered(check, clusters, now)
+        return _metric_has_recovered(check, by_name.get((check.service, check.metric)), now)
+
+    recovery_checks = [check for check in checks if not check.guard]
+    return bool(recovery_checks) and all(has_recovered(check) for check in recovery_checks)
+
+
+def judge_checks(
+    registered: Sequence[Registered],
+    series: Sequence[MetricSeries],
+    action_completed_at: datetime,
+    now: datetime,
+    read_error: str = "",
+    clusters: Sequence[ClusterState] = (),
+    of_risk: CheckOutcome | None = None,
+) -> tuple[CheckOutcome | None, ...]:
+    """Evaluate each check against the samples since the action completed. The result is None for an undecided check.
+
+    A check passes as soon as its condition has held continuously for `hold_seconds`, and fails if its deadline passes
+    first. A safety check (guard) fails as soon as it has been violated for `hold_seconds`. It passes once its deadline
+    has passed and all other checks are decided.
+
+    A check fails if its metric has no samples. The only exception is the alert's own metric, because the alert stops
+    firing when that metric disappears. Safety checks still need samples in that case.
+
+    Args:
+        read_error: The reason why metrics or clusters cannot be read, or an empty string if they can.
+        clusters: The current state of the clusters, which decides the checks of workloads.
+        of_risk: The outcome of the check that a risk is gone, once it is decided.
+    """
+    by_name = {(each.service, each.metric): each for each in series}
+
+    def watch_of(entry: Registered) -> MetricWatch | WorkloadWatch:
+        if entry.check.workload:
+            return WorkloadWatch(entry, clusters, completed_at=action_completed_at, now=now, read_error=read_error)
+        metric = by_name.get((entry.check.service, entry.check.metric))
+        return MetricWatch(entry, metric, completed_at=action_completed_at, now=now, read_error=read_error)
+
+    watches = [watch_of(entry) for entry in registered]
+    outcomes: dict[int, CheckOutcome | None] = {}
+    for position, watch in enumerate(watches):
+        if not watch.check.guard:
+            outcomes[position] = of_risk if watch.check.risk else watch.judge_recovery()
+    is_recovery_pending = any(outcome is None for outcome in outcomes.values())
+    for position, watch in enumerate(watches):
+        if watch.check.guard:
+            outcomes[position] = watch.judge_guard(is_recovery_pending=is_recovery_pending)
+    return tuple(outcomes[position] for position in sorted(outcomes))
+
+
+def _register_metric_check(check: Check, series: MetricSeries | None, now: datetime) -> Registered:
+    before = value_now(series, now)
+    if check.guard and series is not None and before is not None:
+        check = check.model_copy(update={"threshold": guard_threshold(series, before)})
+    return Registered(check=check, before=before)
+
+
+def _metric_has_recovered(check: Check, series: MetricSeries | None, now: datetime) -> bool:
+    samples = samples_between(series, now.timestamp() - check.hold_seconds, now.timestamp())
+    return len(samples) >= MIN_SAMPLES and all(satisfies(check, sample.value) for sample in samples)
