@@ -1,19 +1,32 @@
-"""Applies the grammar in `grammar.toml` to the type, name, unit, labels and help text of a series."""
+"""Decides what a series measures, by applying `grammar.toml` to its type, name, unit, labels and help text.
+
+This is the only classifier of metrics. `metric_kinds` derives from its result what a metric says about a service.
+"""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 
 from ...domain.risk import RiskKind
-from .lexicon import MeasureKind, grammar, groups_in, groups_pattern, phrases_pattern, split_compound
-from .metric_kinds import words_in
+from .lexicon import (
+    MeasureKind,
+    first_match,
+    grammar,
+    groups_in,
+    groups_pattern,
+    phrases_pattern,
+    split_compound,
+    words_in,
+)
 
 _TYPE_TAGS = {"counter": "counter", "gauge": "gauge", "histogram": "distribution", "summary": "distribution"}
 _PERCENTILE = re.compile(r"\d+thPercentile|p\d{2,3}")
 _EVENT_GROUPS = frozenset(("request", "error", "hit", "miss", "chore", "job", "work", "arrival", "operation"))
 """A series without a type is a counter if its name has one of these groups, and none of `_LEVEL_GROUPS`."""
-_LEVEL_GROUPS = frozenset(("used", "ceiling", "backlog", "info", "size"))
+_LEVEL_GROUPS = frozenset(("used", "ceiling", "backlog", "info", "size", "allowance", "timestamp", "setting"))
+_UNIT_GROUPS = frozenset(("time", "bytes", "share", "per_time"))
+"""The groups that a unit can add. A unit such as `count` or `cores` says nothing about what is measured."""
 
 _RESOURCES = ("cpu", "files", "threads", "connections", "memory", "disk")
 """The groups that identify a resource. If a name has several, the first applies."""
@@ -131,7 +144,7 @@ def _measure(name: str, label_tags: frozenset[str], type: str, help: str, unit: 
     # A help text that repeats the name was generated, and adds nothing.
     help_groups = frozenset() if name in help else _help_groups(help)
 
-    name_groups = groups_in(_without_program(words)) | groups_in(unit.lower())
+    name_groups = _name_groups(words) | _unit_groups(unit)
     tags = name_groups.difference(grammar().help_words) | help_groups.intersection(grammar().help_words) | label_tags
     tags |= {type_tag or _guess_type(tags)}
     if type == "summary":
@@ -146,24 +159,11 @@ def _kind(tags: frozenset[str], help_groups: frozenset[str]) -> MeasureKind:
         hints -= _TIME_GROUPS  # "The number of times" is not about time.
     rules = grammar().rules
     return (
-        _first_match(rules, tags)
-        or _first_match(rules, tags | hints)
-        or _first_match(grammar().last_rules, tags)
+        first_match(rules, tags)
+        or first_match(rules, tags | hints)
+        or first_match(grammar().last_rules, tags)
         or "none"
     )
-
-
-def _first_match(rules: Iterable[tuple[MeasureKind, str]], tags: frozenset[str]) -> MeasureKind | None:
-    for kind, condition in rules:
-        if all(_holds(term, tags) for term in condition.split()):
-            return kind
-    return None
-
-
-def _holds(term: str, tags: frozenset[str]) -> bool:
-    if term.startswith("!"):
-        return term[1:] not in tags
-    return not tags.isdisjoint(term.split("|"))
 
 
 def _split_type(name: str, type: str) -> tuple[str, str]:
@@ -173,7 +173,7 @@ def _split_type(name: str, type: str) -> tuple[str, str]:
     if type_tag == "distribution" and suffix in ("sum", "count", "bucket"):
         return "distribution", family
     # Without metadata, `_count` proves nothing, because many gauges end in it too.
-    if not type_tag and suffix in ("sum", "bucket"):
+    if not type_tag and suffix in ("sum", "bucket", "mean"):
         return "distribution", family
     if type_tag in ("", "counter") and suffix == "total":
         return "counter", family
@@ -183,7 +183,9 @@ def _split_type(name: str, type: str) -> tuple[str, str]:
 
 
 def _guess_type(tags: frozenset[str]) -> str:
-    return "counter" if tags & _EVENT_GROUPS and not tags & _LEVEL_GROUPS else "gauge"
+    """Guess the type of a series without metadata. A rate is treated as the counter from which it was computed."""
+    counts_events = tags & _EVENT_GROUPS and not tags & _LEVEL_GROUPS
+    return "counter" if counts_events or "per_time" in tags else "gauge"
 
 
 def _name_words(name: str) -> tuple[str, ...]:
@@ -192,10 +194,24 @@ def _name_words(name: str) -> tuple[str, ...]:
     return (*words[:1], *(part for word in words[1:] for part in split_compound(word)))
 
 
-def _without_program(words: tuple[str, ...]) -> str:
-    """Join the words of a name, leaving out the first if it seems to be the name of the program."""
-    starts_with_program = len(words) > 2 and groups_in(words[0]) <= {"members"}
-    return " ".join(words[1:] if starts_with_program else words)
+def _name_groups(words: tuple[str, ...]) -> frozenset[str]:
+    groups = _groups_with_rate(words)
+    # At the start of a longer name, a word such as `node` or `server` only says which program reports the series.
+    if len(words) > 2 and "members" in groups and "members" not in _groups_with_rate(words[1:]):
+        return groups - {"members"}
+    return groups
+
+
+def _unit_groups(unit: str) -> frozenset[str]:
+    spelled_out = unit.lower().replace("%", " percent ").replace("/", " per ")
+    return _groups_with_rate(words_in(spelled_out)) & _UNIT_GROUPS
+
+
+def _groups_with_rate(words: tuple[str, ...]) -> frozenset[str]:
+    """Return the groups of some words. In `per second`, the second makes a rate and is not a measured time."""
+    text, n_rates = groups_pattern(("per_time",)).subn("", " ".join(words))
+    groups = groups_in(text.strip())
+    return groups | {"per_time"} if n_rates else groups
 
 
 def _help_groups(help: str) -> frozenset[str]:

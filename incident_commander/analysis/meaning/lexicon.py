@@ -1,9 +1,10 @@
-"""Loads `grammar.toml`, and finds its groups of words in a text."""
+"""Loads `grammar.toml`, splits names into words, and finds the groups to which they belong."""
 
 import re
+from collections.abc import Iterable
 from functools import cache, lru_cache
 from pathlib import Path
-from typing import Literal, Self
+from typing import Literal, Self, TypeVar, get_args
 
 from pydantic import model_validator
 
@@ -13,7 +14,36 @@ from ...domain.files.toml import load_toml
 MeasureKind = Literal[
     "requests", "errors", "duration", "waiting", "usage", "limit", "backlog", "progress", "state", "restarts", "none"
 ]
+Signal = Literal[
+    "latency",
+    "errors",
+    "traffic",
+    "saturation",
+    "availability",
+    "cache",
+    "limit",
+    "io",
+    "clients",
+    "conversion",
+    "refusals",
+    "denials",
+    "identity",
+    "egress",
+    "other",
+]
+"""What a metric says about a service. `grammar.toml` describes each value."""
+Resource = Literal["cpu", "memory", "pool", "disk", "queue", "none"]
 
+_Result = TypeVar("_Result", bound=str)
+
+_WORD_BOUNDARY = re.compile(
+    r"""
+    (?<=[a-z]) (?=[A-Z]|[45]xx)                           # requestCount, target5xx
+    | (?<=[A-Z]) (?=[A-Z][a-z])                           # CPUUtilization
+    | (?<=[0-9]) (?=[A-Za-z]{3}|[A-Z][a-z]) (?!xx|XX)     # p90latency, but not 5xxError
+    """,
+    re.VERBOSE,
+)
 _BUILT_IN_TAGS = ("counter", "gauge", "distribution", "summary", "failed", "spare", "queued")
 """The tags that come from the type and the labels of a series, rather than from a group of words."""
 _MIN_PREFIX_LETTERS = 3
@@ -29,6 +59,9 @@ class Grammar(Value):
 
     rules: tuple[tuple[MeasureKind, str], ...]
     last_rules: tuple[tuple[MeasureKind, str], ...]
+    signals: dict[MeasureKind, tuple[tuple[Signal, str], ...]]
+    resources: tuple[tuple[Resource, str], ...]
+    topics: tuple[tuple[str, str], ...]
     outcome_labels: str
     peer_labels: str
     port_labels: str
@@ -44,8 +77,13 @@ class Grammar(Value):
 
     @model_validator(mode="after")
     def _known_tags(self) -> Self:
-        used = {tag for _, tags in (*self.rules, *self.last_rules) for tag in re.findall(r"\w+", tags)}
-        if unknown := used - {*self.groups, *_BUILT_IN_TAGS}:
+        signal_rules = [rule for rules in self.signals.values() for rule in rules]
+        rules = (*self.rules, *self.last_rules, *signal_rules, *self.resources, *self.topics)
+        used = {tag for _, condition in rules for tag in re.findall(r"[\w:]+", condition)}
+        known = {*self.groups, *_BUILT_IN_TAGS}
+        for prefix, values in (("kind", MeasureKind), ("signal", Signal), ("resource", Resource)):
+            known.update(f"{prefix}:{value}" for value in get_args(values))
+        if unknown := used - known:
             raise ValueError(f"the rules use {', '.join(sorted(unknown))}; add these groups to [words]")
         return self
 
@@ -54,6 +92,21 @@ class Grammar(Value):
 def grammar() -> Grammar:
     """Return the contents of `grammar.toml`."""
     return load_toml(Path(__file__).with_name("grammar.toml"), Grammar)
+
+
+def first_match(rules: Iterable[tuple[_Result, str]], tags: frozenset[str]) -> _Result | None:
+    """Return the result of the first rule whose condition the tags satisfy, or None if there is none."""
+    for result, condition in rules:
+        required, forbidden = _parse_condition(condition)
+        if tags.isdisjoint(forbidden) and not any(map(tags.isdisjoint, required)):
+            return result
+    return None
+
+
+@lru_cache(maxsize=4096)
+def words_in(metric: str) -> tuple[str, ...]:
+    """Split a metric name such as `CPUUtilization`, `cpu.utilization` or `p90latency` into lower-case words."""
+    return tuple(re.findall(r"[a-z0-9]+", _WORD_BOUNDARY.sub("_", metric).lower()))
 
 
 @lru_cache(maxsize=4096)
@@ -88,6 +141,15 @@ def phrases_pattern(phrases: tuple[str, ...]) -> re.Pattern[str]:
     """Return a regular expression for phrases in the notation of `grammar.toml`, in the singular or the plural."""
     alternatives = "|".join(map(_phrase_regex, phrases))
     return re.compile(rf"(?<![a-z0-9])(?:{alternatives})(?![a-z0-9])")
+
+
+@cache
+def _parse_condition(condition: str) -> tuple[list[list[str]], list[str]]:
+    """Return the choices of tags of which a condition requires one each, and the tags that it forbids."""
+    terms = condition.split()
+    required = [term.split("|") for term in terms if not term.startswith("!")]
+    forbidden = [term.removeprefix("!") for term in terms if term.startswith("!")]
+    return required, forbidden
 
 
 def _phrase_regex(phrase: str) -> str:

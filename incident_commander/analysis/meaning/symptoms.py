@@ -1,6 +1,6 @@
 """Finds symptoms in metrics, log lines and failed spans, each with its kind, service and start time.
 
-The words that identify each kind are in `symptoms.toml`.
+`symptoms.toml` has the phrases that identify each kind in a text. For a metric, the kind is the topic of its meaning.
 """
 
 import re
@@ -17,6 +17,7 @@ from ...domain.telemetry import LogSummary, Observations, Signal, Span
 from ..anomalies.deviations import Deviation
 from ..logs.patterns import Pattern
 from ..words import quoted, sentence
+from .metric_kinds import meaning_of
 
 SymptomKind = str
 _SURE_LINES, _LEAST_GROWTH = 8, 3.0
@@ -29,9 +30,7 @@ A pattern has full strength at `_SURE_LINES` lines. A pattern that is known only
 
 class _Kind(Value):
     telling: float = Field(gt=0, le=1)
-    metrics: tuple[str, ...]
     says: tuple[str, ...]
-    lacks: tuple[str, ...] = Field(default=(), alias="not")
     falls: bool = False
 
 
@@ -57,7 +56,7 @@ class Symptom:
 
 @lru_cache(maxsize=1)
 def kinds() -> dict[SymptomKind, _Kind]:
-    """Load the kinds of symptoms, in the order in which a metric's name is matched against them."""
+    """Load the kinds of symptoms."""
     path = Path(__file__).with_name("symptoms.toml")
     return TypeAdapter(dict[SymptomKind, _Kind]).validate_python(read_toml(path))
 
@@ -88,14 +87,7 @@ def symptoms_in(
 
 def kind_of_metric(metric: str) -> SymptomKind | None:
     """Return the kind of symptom indicated by an anomaly in the named metric."""
-    spaced = re.sub(r"(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", metric)
-    words = frozenset(word for word in re.split(r"[^a-z0-9]+", spaced.lower()) if word)
-    for name, kind in kinds().items():
-        if words & frozenset(kind.lacks):
-            continue
-        if any(frozenset(entry.split()) <= words for entry in kind.metrics):
-            return name
-    return None
+    return meaning_of(metric).topic
 
 
 def kinds_said(text: str) -> tuple[SymptomKind, ...]:
@@ -114,7 +106,7 @@ def _said() -> dict[SymptomKind, re.Pattern[str]]:
 
 
 def _of_metric(deviation: Deviation) -> Symptom | None:
-    name = kind_of_metric(deviation.series.metric)
+    name = deviation.meaning.topic
     if name is None:
         return None
     falls = deviation.excursion.direction == "down"

@@ -1,6 +1,31 @@
 import pytest
 
+from incident_commander.analysis.meaning import measure_of
+from incident_commander.analysis.meaning.lexicon import grammar
 from incident_commander.analysis.meaning.metric_kinds import meaning_of
+from incident_commander.analysis.meaning.symptoms import kind_of_metric, kinds
+
+from .corpus import expositions
+
+SIGNALS_BY_KIND = {
+    "requests": {"traffic", "cache", "availability", "refusals", "identity", "clients", "conversion", "other"},
+    "errors": {"errors", "refusals", "denials"},
+    "duration": {"latency", "io", "saturation"},
+    "waiting": {"saturation", "latency", "other"},
+    "usage": {"saturation", "limit", "other"},
+    "limit": {"limit", "other"},
+    "backlog": {"saturation"},
+    "progress": {"traffic", "availability", "other"},
+    "state": {"availability", "errors", "other"},
+    "restarts": {"errors", "other"},
+    "none": {"egress", "other"},
+}
+SIGNALS_BY_TOPIC = {
+    "traffic": {"traffic"},
+    "errors": {"errors", "refusals", "availability"},
+    "cpu": {"saturation", "limit", "errors"},
+    "pool": {"saturation", "limit", "errors"},
+}
 
 
 @pytest.mark.parametrize(
@@ -45,6 +70,14 @@ from incident_commander.analysis.meaning.metric_kinds import meaning_of
         ("ApproximateNumberOfMessagesVisible", "count", "saturation", "queue", "up"),
         ("disk_io_utilization_ratio", "", "saturation", "cpu", "up"),
         ("disk_utilization", "percent", "saturation", "disk", "up"),
+        ("MemoryUsageRate(%)", "percent", "saturation", "memory", "up"),
+        ("cpu_cores", "count", "saturation", "cpu", "up"),
+        ("machine_cpu_cores", "", "limit", "cpu", "down"),
+        ("mysql_global_status_threads_connected", "", "saturation", "pool", "up"),
+        ("rabbitmq_queue_messages_ready", "", "saturation", "queue", "up"),
+        ("deadlocks_per_second", "per_second", "errors", "none", "up"),
+        ("http_request_duration_seconds_count", "per_second", "traffic", "none", "either"),
+        ("restarts", "count", "errors", "none", "up"),
         ("flux_capacity", "", "other", "none", "either"),
     ],
 )
@@ -60,3 +93,29 @@ def test_a_share_ends_at_one_or_at_a_hundred_by_its_unit_else_by_its_values() ->
     assert meaning_of("cpu_utilization", "").capacity("", 0.97) == 1.0
     assert meaning_of("cpu_utilization", "").capacity("", 96.0) == 100.0
     assert meaning_of("queue_depth", "count").capacity("count", 900.0) is None
+
+
+def test_a_start_time_is_not_a_latency() -> None:
+    meaning = meaning_of("process_start_time_seconds", "seconds")
+    assert measure_of("process_start_time_seconds").kind == "restarts"
+    assert (meaning.kind, meaning.topic) == ("other", None)
+
+
+def test_blocked_clients_are_waiting_connections_and_not_refused_requests() -> None:
+    meaning = meaning_of("redis_blocked_clients", "count")
+    assert measure_of("redis_blocked_clients").kind == "waiting"
+    assert (meaning.kind, meaning.resource, meaning.topic) == ("saturation", "pool", "pool")
+
+
+def test_the_signal_and_the_topic_agree_with_what_a_real_metric_measures() -> None:
+    names = {name for program in expositions("development").values() for name in program.types}
+    for name in names:
+        meaning = meaning_of(name)
+        assert meaning.kind in SIGNALS_BY_KIND[measure_of(name).kind], name
+        assert kind_of_metric(name) == meaning.topic, name
+        if meaning.topic in SIGNALS_BY_TOPIC:
+            assert meaning.kind in SIGNALS_BY_TOPIC[meaning.topic], name
+
+
+def test_every_topic_is_a_kind_of_symptom() -> None:
+    assert {topic for topic, _ in grammar().topics} <= kinds().keys()
