@@ -8,6 +8,7 @@ from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
 from . import shortcuts
+from .defect_titles import built_titles, checked_titles
 from .forked import use_fork_server
 from .postgres import POSTGRESQL, PostgresServer, postgres_server
 from .real_run import real_run, stored_recording
@@ -15,7 +16,7 @@ from .running import free_port
 from .store.databases import Home, sqlite_home
 from .suites import unit_of
 
-__all__ = ["real_run", "shortcuts", "stored_recording"]
+__all__ = ["built_titles", "checked_titles", "real_run", "shortcuts", "stored_recording"]
 
 LONG = (
     "tests/accuracy/test_aws.py",

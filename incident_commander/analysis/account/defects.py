@@ -122,12 +122,12 @@ def _merged(cause: DetectedDefect, effect: DetectedDefect) -> DetectedDefect:
     if cause.service != effect.service:
         return merged
     if cause.change is None and effect.rollout:
-        rollback = effect.fix.partition(" Alternatively,")[0]
-        fix = f"{rollback} Alternatively, {cause.fix[0].lower()}{cause.fix[1:]}"
+        fix = f"{effect.undo_instruction} Alternatively, {cause.fix[0].lower()}{cause.fix[1:]}"
         return replace(
             merged,
             change=effect.change,
             rollout=effect.rollout,
+            undo_instruction=effect.undo_instruction,
             cures=effect.cures[:1],
             fix=fix,
             command=effect.command,

@@ -1,11 +1,12 @@
 """Collects the reports, metrics and log lines which show that a resource matches a signature."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
 from ...domain.account import Report, Resource
+from ...domain.base import ServiceName
 from ..clues import Clue
 from ..words import amount, quoted
 from .logged_errors import DETAIL, LoggedError
@@ -103,14 +104,19 @@ def _changed_metrics(signature: Signature, resource: Resource, part: str, accoun
 
 
 def _logged_error(signature: Signature, resource: Resource, account: Account) -> LoggedError | None:
-    if signature.logs is None:
-        return None
+    for services in _logging_services(signature, resource, account):
+        for wanted in (signature.logs, signature.errors):
+            if wanted and (error := account.logged_error(services, wanted)):
+                return error
+    return None
+
+
+def _logging_services(signature: Signature, resource: Resource, account: Account) -> list[Collection[ServiceName]]:
+    """Return the groups of services whose logs may show a defect, in the order in which they are searched."""
     if signature.logged_by == "direct callers":
-        callers = account.state.referring(resource, "calls")
-        return account.logged_error([caller.service for caller in callers if caller.service], signature.logs)
-    if signature.logged_by == "callers" and (error := account.logged_error(account.callers(resource), signature.logs)):
-        return error
-    return account.logged_error(account.state.users(resource), signature.logs)
+        return [[caller.service for caller in account.state.referring(resource, "calls") if caller.service]]
+    users = account.state.users(resource)
+    return [account.callers(resource), users] if signature.logged_by == "callers" else [users]
 
 
 def _latest_report(signature: Signature, resource: Resource, account: Account) -> Clue | None:

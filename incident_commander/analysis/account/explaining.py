@@ -46,6 +46,7 @@ def defect_of(
         name=service,
         resource=resource,
         fault=signature.fault,
+        title=placeholders.text(signature.title),
         what=_description(signature, placeholders, reason),
         fix=placeholders.text(signature.fix),
         command=placeholders.command(signature.command) or placeholders.inspection(),
@@ -144,5 +145,6 @@ def _with_undoing(defect: DetectedDefect, undo: Undoing, signature: Signature) -
         fix=fix,
         command=undo.command or defect.command,
         rollout=undo.release,
+        undo_instruction=undo.instruction,
         cures=(*defect.cures, *undo_cures) if is_last_resort else (*undo_cures, *defect.cures),
     )

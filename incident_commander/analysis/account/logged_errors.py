@@ -1,15 +1,18 @@
 """Finds the errors that the services of an AWS account have begun to log, or log much more often than before."""
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Sequence, Set
 from dataclasses import dataclass
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import LogRecord
 from ..clues import Clue
-from ..meaning.errors import excerpt_of
+from ..meaning.errors import excerpt_of, parse_error
 from ..words import quoted
 from .timing import BASELINE_SECONDS, LAG_SECONDS, LEAD_SECONDS
+
+Wanted = Set[str] | re.Pattern[str]
+"""The errors that a check looks for: some kinds of `observation_kinds.toml`, or a pattern for a name or an AWS code."""
 
 DETAIL = 0.08
 """The strength of a clue that shows the impact of a defect. It is small, because the defect carries the weight."""
@@ -36,26 +39,38 @@ class FrequentError:
     until: float
     text: str
 
-    def with_match(self, match: re.Match[str]) -> "LoggedError":
-        """Return the error together with the part of its text that a check has recognised."""
+    def matching(self, wanted: Wanted) -> "LoggedError | None":
+        """Return the error with the part of its text that a check looks for, or None if it has no such part."""
+        excerpt = self._excerpt_at(wanted) if isinstance(wanted, re.Pattern) else self._excerpt_of_kind(wanted)
+        if excerpt is None:
+            return None
         return LoggedError(
-            count=self.count, service=self.service, since=self.since, until=self.until, text=self.text, match=match
+            count=self.count, service=self.service, since=self.since, until=self.until, text=self.text, excerpt=excerpt
         )
+
+    def _excerpt_of_kind(self, kinds: Set[str]) -> str | None:
+        error = parse_error(self.text)
+        return error.excerpt if error and error.kind in kinds else None
+
+    def _excerpt_at(self, pattern: re.Pattern[str]) -> str | None:
+        match = pattern.search(self.text)
+        if match is None:
+            return None
+        line_start = self.text.rfind("\n", 0, match.start()) + 1
+        line = self.text[line_start:].partition("\n")[0]
+        return excerpt_of(line, match.start() - line_start)
 
 
 @dataclass(frozen=True, slots=True)
 class LoggedError(FrequentError):
-    """A frequent error that matches the pattern of a check."""
+    """A frequent error that a check looks for. `excerpt` is the part of its text that shows this."""
 
-    match: re.Match[str]
+    excerpt: str
 
     @property
     def clue(self) -> Clue:
-        """The error as a clue, which quotes the line with the match."""
-        line_start = self.text.rfind("\n", 0, self.match.start()) + 1
-        line = self.text[line_start:].partition("\n")[0]
-        excerpt = excerpt_of(line, self.match.start() - line_start)
-        return Clue("logs", f"{self.service} logs {quoted(excerpt)}.", DETAIL, self.since)
+        """The error as a clue, which quotes the excerpt."""
+        return Clue("logs", f"{self.service} logs {quoted(self.excerpt)}.", DETAIL, self.since)
 
 
 def frequent_errors(logs: Iterable[LogRecord], onset: float, *, has_alert: bool) -> list[FrequentError]:

@@ -18,15 +18,21 @@ class Placeholders:
     def __init__(self, resource: Resource, account: Account, given: Mapping[str, str]) -> None:
         self._resource = resource
         self._account = account
-        self._given = {"name": resource.name, "id": resource.id, "label": resource.label, **given}
+        self._given = {
+            "name": resource.name,
+            "id": resource.id,
+            "noun": resource.noun,
+            "label": resource.label,
+            **given,
+        }
 
     def text(self, template: str) -> str:
-        """Return a text in which an unknown value reads `unknown`."""
+        """Return a text in which an unknown value reads `unknown`. A given value may be empty."""
         text = ""
         for literal, name, _, _ in Formatter().parse(template):
             text += literal
             if name:
-                text += self._value(name) or "unknown"
+                text += self._given.get(name, self._value(name) or "unknown")
         return text
 
     def command(self, template: str) -> str:

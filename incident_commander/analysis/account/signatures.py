@@ -3,11 +3,31 @@
 import re
 from functools import cache
 from pathlib import Path
+from string import Formatter
 from typing import Literal
+
+from pydantic import field_validator
 
 from ...domain.base import Value
 from ...domain.files.toml import load_toml
 from ...domain.findings import FaultKind
+from ..defects.detected import MAX_TITLE_WORDS
+from ..meaning.observation_kinds import observation_kinds
+
+_TITLE_PLACEHOLDERS = {
+    "service": 1,
+    "name": 1,
+    "action": 1,
+    "api": 1,
+    "invoker": 1,
+    "caller": 2,
+    "target": 2,
+    "verb": 2,
+    "noun": 3,
+}
+"""The placeholders that a title may use, each with the largest number of words that it stands for."""
+_TITLE = re.compile(r"(?:[a-z{]|AWS )[\w {},'/-]*[\w}]")
+"""Matches a clause that begins in lower case or with a name, and has no quotation marks and no full stop."""
 
 
 class Reach(Value):
@@ -31,6 +51,7 @@ class Signature(Value):
 
     kinds: tuple[str, ...] = ()
     fault: FaultKind
+    title: str
     what: str
     fix: str
     command: str = ""
@@ -39,6 +60,7 @@ class Signature(Value):
     min_reports: int = 1
     reaches: tuple[Reach, ...] = ()
     logs: re.Pattern[str] | None = None
+    errors: frozenset[str] = frozenset()
     rises: tuple[str, ...] = ()
     stops: tuple[str, ...] = ()
     dated: str = ""
@@ -55,6 +77,28 @@ class Signature(Value):
     cures: tuple[Literal["restart", "scale_out", "grow_storage", "restore_setting"], ...] = ()
     switch: tuple[str, str] | None = None
 
+    @field_validator("title")
+    @classmethod
+    def _check_title(cls, title: str) -> str:
+        if not _TITLE.fullmatch(title):
+            raise ValueError(f"the title {title!r} must begin in lower case, and have no quotes or full stop")
+        names = [name for _, name, _, _ in Formatter().parse(title) if name is not None]
+        if not names or not set(names) <= _TITLE_PLACEHOLDERS.keys():
+            raise ValueError(
+                f"the title {title!r} must use one or more of {', '.join(_TITLE_PLACEHOLDERS)}, and no other"
+            )
+        words = len(title.split()) + sum(_TITLE_PLACEHOLDERS[name] - 1 for name in names)
+        if words > MAX_TITLE_WORDS:
+            raise ValueError(f"the title {title!r} can have {words} words; shorten it to {MAX_TITLE_WORDS}")
+        return title
+
+    @field_validator("errors")
+    @classmethod
+    def _check_errors(cls, kinds: frozenset[str]) -> frozenset[str]:
+        if unknown := kinds - observation_kinds().keys():
+            raise ValueError(f"{min(unknown)!r} is not a kind of error; use one from observation_kinds.toml")
+        return kinds
+
     @property
     def is_bare(self) -> bool:
         """Whether only its impact shows the defect."""
@@ -63,7 +107,7 @@ class Signature(Value):
     @property
     def has_signs(self) -> bool:
         """Whether it names log lines or metrics that show the defect's impact."""
-        return bool(self.logs or self.rises or self.stops)
+        return bool(self.logs or self.errors or self.rises or self.stops)
 
     @property
     def is_state(self) -> bool:

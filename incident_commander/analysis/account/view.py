@@ -1,6 +1,5 @@
 """Provides the state of an AWS account together with what the logs, metrics and changes say about its resources."""
 
-import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -14,7 +13,7 @@ from ..call_graph import reached_from
 from ..clues import Clue
 from ..first_symptoms import FirstSymptoms
 from ..words import amount
-from .logged_errors import DETAIL, MIN_RISE_FACTOR, FrequentError, LoggedError, frequent_errors
+from .logged_errors import DETAIL, MIN_RISE_FACTOR, FrequentError, LoggedError, Wanted, frequent_errors
 from .timing import BASELINE_SECONDS, CURRENT_SECONDS, LAG_SECONDS, LEAD_SECONDS
 
 Points = Sequence[tuple[float, float]]
@@ -125,18 +124,15 @@ class Account:
         """Return the changes to some resources that were made clearly after the first symptoms, the latest first."""
         return [each for each in self.changes_to(resources, self.now) if self.is_response(*each)]
 
-    def logged_error(self, services: Collection[ServiceName], pattern: re.Pattern[str]) -> LoggedError | None:
-        """Return the most frequent error of some services that matches a pattern, if it is new or has increased."""
-        errors = self.logged_errors(services, pattern)
+    def logged_error(self, services: Collection[ServiceName], wanted: Wanted) -> LoggedError | None:
+        """Return the most frequent of the wanted errors of some services, if it is new or has increased."""
+        errors = self.logged_errors(services, wanted)
         return errors[0] if errors else None
 
-    def logged_errors(self, services: Collection[ServiceName], pattern: re.Pattern[str]) -> list[LoggedError]:
-        """Return all new errors of some services that match a pattern, the most frequent first."""
-        return [
-            error.with_match(match)
-            for error in self._frequent_errors
-            if error.service in services and (match := pattern.search(error.text))
-        ]
+    def logged_errors(self, services: Collection[ServiceName], wanted: Wanted) -> list[LoggedError]:
+        """Return the wanted errors of some services that are new or have increased, the most frequent first."""
+        errors = (error.matching(wanted) for error in self._frequent_errors if error.service in services)
+        return [error for error in errors if error]
 
     def value(self, resource: Resource, name: str, part: str = "") -> str:
         """Return a setting or a status of a resource or one of its parts. It falls back on the resources nearby."""

@@ -72,10 +72,9 @@ def _with_control_plane(defect: DetectedDefect) -> DetectedDefect:
     app = defect.app
     if not app or not is_component(app) or app.ready_pods:
         return defect
-    what = f"The cluster's DNS is down: {defect.what}" if "dns" in app.name else defect.what
-    return replace(
-        defect, fault="control_plane_failure", what=what, is_global=True, is_symptom=False, certainty=CERTAIN
-    )
+    if "dns" in app.name:
+        defect = replace(defect, title="the cluster's DNS is down", what=f"The cluster's DNS is down: {defect.what}")
+    return replace(defect, fault="control_plane_failure", is_global=True, is_symptom=False, certainty=CERTAIN)
 
 
 def _with_shared_addresses(defects: list[DetectedDefect]) -> list[DetectedDefect]:

@@ -31,9 +31,14 @@ def without_effects(defects: list[DetectedDefect], cluster: Cluster) -> list[Det
 
 def _merge_waiting(remaining: _Remaining, with_impact: list[DetectedDefect]) -> None:
     """Merge the defects of pods that wait for a failing workload, such as a device plugin, into that workload's."""
+    merged_into: dict[DetectedDefect, DetectedDefect] = {}
     for waiting in [defect for defect in remaining if defect.waits_for]:
-        if cause := next((defect for defect in with_impact if defect.app is waiting.waits_for), None):
+        cause = next((defect for defect in with_impact if defect.app is waiting.waits_for), None)
+        while cause in merged_into:  # that workload waits for another one
+            cause = merged_into[cause]
+        if cause and cause is not waiting:
             remaining[cause] |= remaining.pop(waiting)
+            merged_into[waiting] = cause
 
 
 def _merge_symptoms(remaining: _Remaining, with_impact: list[DetectedDefect], cluster: Cluster) -> None:

@@ -7,13 +7,13 @@ from dataclasses import replace
 from ...domain.cluster import Container, Service, ServiceAccount
 from ...domain.findings import FaultKind
 from ..defects.detected import DetectedDefect
-from ..meaning.errors import fault_in, parse_error
-from ..meaning.observation_kinds import CONNECTING, OF_CLOUD_ROLE
+from ..meaning.errors import fault_in
+from ..meaning.observation_kinds import NOT_REACHED, OF_CLOUD_ROLE
 from .addresses import Address, addresses_in
 from .apps import App
 from .failing_pods import SETTLED, FailingPods
 from .kubectl import kubectl, on
-from .output import is_error, quote_fully
+from .output import is_error, kind_of, quote_fully
 from .view import Cluster
 
 _ROLE_ANNOTATION = "eks.amazonaws.com/role-arn"
@@ -22,6 +22,24 @@ _BY_RBAC = re.compile(r'system:serviceaccount:\S+ cannot (\w+) resource \\?"([\w
 _ASSUMED = re.compile(r"assumed-role/([\w+=,.@-]+)")
 _SCHEME = re.compile(r"\b(?!https?:|tcp:)([a-z]{4,})[a-z+]*://")
 _ENDPOINT = re.compile(r"(?<![\w.-])([a-z][a-z0-9.-]{0,252}|\d{1,3}(?:\.\d{1,3}){3}):(\d{2,5})\b")
+_ERROR_NAMES: dict[FaultKind | None, str] = {
+    "authentication_failure": "an authentication error",
+    "bad_config": "a configuration error",
+    "bad_data": "an error about invalid data",
+    "certificate_expiry": "an expired certificate",
+    "connection_pool_exhaustion": "no free connections",
+    "disk_full": "a full disk",
+    "memory_leak": "an out-of-memory error",
+    "out_of_memory": "an out-of-memory error",
+    "quota_exhaustion": "a rate limit or quota error",
+}
+"""How a title refers to an error that states a kind of fault."""
+
+
+def title_with_error(title: str, line: str) -> str:
+    """Add the kind of error that a log line states to a title, as in `cart keeps crashing with a full disk`."""
+    name = _ERROR_NAMES.get(fault_of(line))
+    return f"{title} with {name}" if name else title
 
 
 def fault_of(text: str) -> FaultKind | None:
@@ -45,13 +63,12 @@ def with_cause(
     """
     if _is_denial(line):
         return _with_identity(defect, failing, container, line, cluster)
-    error = parse_error(line)
-    if error and error.kind in (*CONNECTING, "name_not_found"):
+    if kind_of(line) in NOT_REACHED:
         addresses = _addresses_of(container, failing)
-        defect = _with_target(defect, addresses, failing.app.namespace, line, cluster)
+        defect = _with_target(defect, addresses, failing.app, line, cluster)
         if defect.unreachable or _ENDPOINT.search(line):
             return defect
-        return _with_target(defect, addresses, failing.app.namespace, earlier, cluster)
+        return _with_target(defect, addresses, failing.app, earlier, cluster)
     if failing.app.is_injected(container):
         return _of_control_plane(defect, failing, container, line, cluster)
     return defect
@@ -59,10 +76,9 @@ def with_cause(
 
 def _is_denial(text: str) -> bool:
     """Return whether an error is about the identity of a pod, in AWS or in the cluster."""
-    error = parse_error(text)
-    kind = error.kind if error else ""
-    is_denied_by_aws = kind in OF_CLOUD_ROLE or (kind == "forbidden" and _ACTION.search(text) is not None)
-    return is_denied_by_aws or _BY_RBAC.search(text) is not None
+    kind = kind_of(text)
+    names_request = _ACTION.search(text) or _BY_RBAC.search(text)
+    return kind in OF_CLOUD_ROLE or (kind == "forbidden" and names_request is not None)
 
 
 def _addresses_of(container: Container, failing: FailingPods) -> list[Address]:
@@ -82,6 +98,8 @@ def _of_control_plane(
             return replace(
                 defect,
                 app=server,
+                title=f"an error in {server.name} makes the {container.name} sidecars fail",
+                pod_values=(),
                 what=what,
                 fix=f"Correct the error that {server.name} logs.",
                 aspect=None,
@@ -113,13 +131,16 @@ def _with_identity(
     name = failing.pod.spec.service_account_name or "default"
     account = cluster.find(ServiceAccount, namespace, name)
     if denial := _BY_RBAC.search(line):
+        title = f"the service account of {failing.app.name} lacks a permission"
         about_role = ""
         fix = f"Bind a role to {name} that may {denial[1]} {denial[2]}."
     else:
+        title = f"{failing.app.name} is denied access to its cloud resources"
         about_role, fix = _iam_advice(failing.app, container, line, name=name, account=account)
     return replace(
         defect,
         fault="authentication_failure",
+        title=title,
         what=f"{defect.what} It runs as the service account {name}{about_role}.",
         fix=fix,
         command=kubectl(namespace, "describe", "serviceaccount", name),
@@ -153,22 +174,24 @@ def _denied_action(line: str) -> str:
 
 
 def _with_target(
-    defect: DetectedDefect, addresses: list[Address], namespace: str, line: str, cluster: Cluster
+    defect: DetectedDefect, addresses: list[Address], app: App, line: str, cluster: Cluster
 ) -> DetectedDefect:
     """Add the configured address or the Service that a connection error is about, if it can be identified."""
     hosts = {host for host, _ in _ENDPOINT.findall(line)}
     service = next((each for each in cluster.state.of(Service) if each.spec.cluster_ip in hosts), None)
-    address = _mentioned_address(addresses, namespace, line, service) or _implied_address(addresses, line, service)
+    address = _mentioned_address(addresses, app.namespace, line, service) or _implied_address(addresses, line, service)
     if address:
         target = str(address)
+        name = address.host
         what = f"{defect.what} It cannot reach {target}, the address in its variable {address.variable}."
     elif service:
         target = f"Service {service.path}"
+        name = service.name
         what = f"{defect.what} It cannot reach {target}."
     else:
         return defect
     fix = f"Check that {target} is the right address, is running, and can be reached from the pods that fail."
-    return replace(defect, what=what, fix=fix, unreachable=target)
+    return replace(defect, title=f"{app.name} cannot reach {name}", what=what, fix=fix, unreachable=target)
 
 
 def _mentioned_address(addresses: list[Address], namespace: str, line: str, service: Service | None) -> Address | None:

@@ -52,7 +52,7 @@ class FailingPods:
         """The containers of the pod that are not ready or have exited."""
         return [container for container, status in self.containers if not status.ready or status.ended]
 
-    def title(self, container: Container) -> str:
+    def subject(self, container: Container) -> str:
         """Return the subject of a sentence about a container, such as `The container of checkout`."""
         if container in self.pod.spec.init_containers:
             return f"The init container {container.name} of {self.app.name}"

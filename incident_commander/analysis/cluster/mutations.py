@@ -8,7 +8,7 @@ from typing import NamedTuple
 from ...domain.cluster import Container, Custom, DaemonSet, LimitRange, Object, Pod, PodSpec, Template, quantity
 from ...domain.cluster.revisions import history
 from ...domain.cluster.workloads import Workload
-from ..defects.detected import DetectedDefect
+from ..defects.detected import DetectedDefect, PodValue
 from .apps import App
 from .failing_pods import FailingPods
 from .view import Cluster
@@ -23,13 +23,11 @@ class _Trait:
     """A value of a pod that defects depend on.
 
     Attributes:
-        mentioned: Matches the descriptions of those defects.
         read: Returns the value in a pod's spec and one of its containers.
         autoscaler_advice: For a resource, the advice on the VerticalPodAutoscaler that sets it.
     """
 
-    name: str
-    mentioned: re.Pattern[str]
+    name: PodValue
     read: Callable[[PodSpec, Container], object]
     autoscaler_advice: str = ""
 
@@ -48,21 +46,19 @@ def _request(resource: str) -> Callable[[PodSpec, Container], object]:
 _TRAITS = (
     _Trait(
         "memory limit",
-        re.compile("OOM-killed"),
         lambda pod, container: (pod.resources.limits | container.resources.limits).get("memory"),
         "Raise the memory in minAllowed",
     ),
-    _Trait("memory request", re.compile("they request .*memory"), _request("memory"), "Lower the memory in maxAllowed"),
-    _Trait("CPU request", re.compile("(?i)they request .*cpu"), _request("cpu"), "Lower the CPU in maxAllowed"),
-    _Trait("probes", re.compile(r"^The \w+ probe of"), lambda _, container: container.probes),
-    _Trait("image", re.compile(r"^The image \S+ of"), lambda _, container: container.image),
-    _Trait("pull policy", re.compile("pull policy"), lambda _, container: container.image_pull_policy),
-    _Trait("node selector", re.compile("their node selector"), lambda pod, _: pod.node_selector),
-    _Trait("affinity", re.compile("their (required node |pod |pod anti-)affinity"), lambda pod, _: pod.affinity),
-    _Trait("scheduler", re.compile("specify the scheduler"), lambda pod, _: pod.scheduler_name),
+    _Trait("memory request", _request("memory"), "Lower the memory in maxAllowed"),
+    _Trait("CPU request", _request("cpu"), "Lower the CPU in maxAllowed"),
+    _Trait("probes", lambda _, container: container.probes),
+    _Trait("image", lambda _, container: container.image),
+    _Trait("pull policy", lambda _, container: container.image_pull_policy),
+    _Trait("node selector", lambda pod, _: pod.node_selector),
+    _Trait("affinity", lambda pod, _: pod.affinity),
+    _Trait("scheduler", lambda pod, _: pod.scheduler_name),
     _Trait(
         "user",
-        re.compile(r"user \d+ lacks permission"),
         lambda pod, container: (container.security_context.run_as_user, pod.security_context.run_as_user),
     ),
 )
@@ -87,7 +83,7 @@ def mutation_behind(defect: DetectedDefect, cluster: Cluster) -> Mutation | None
     if not defect.explains:
         return None
     failing = defect.explains[0]
-    traits = [trait for trait in _TRAITS if trait.mentioned.search(defect.what)]
+    traits = [trait for trait in _TRAITS if trait.name in defect.pod_values]
     if isinstance(failing.app.owner, DaemonSet):  # its controller adds the affinity for each pod's node
         traits = [trait for trait in traits if trait.name != "affinity"]
     difference = next(_differences(traits, failing, failing.app.template), None)

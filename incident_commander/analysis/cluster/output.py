@@ -5,7 +5,7 @@ from datetime import timedelta
 from itertools import filterfalse, islice
 
 from ...domain.telemetry import LAST_WORDS, LogRecord
-from ..meaning.errors import fault_in
+from ..meaning.errors import fault_in, parse_error
 from ..words import quoted
 from .failing_pods import SETTLED, FailingPods
 from .view import Cluster
@@ -89,6 +89,12 @@ def errors_before(line: str, output: list[LogRecord]) -> list[str]:
 def is_error(record: LogRecord) -> bool:
     """Return whether a log line reports an error, judging by its level or its text."""
     return record.level in ("ERROR", "FATAL") or _ERROR.search(record.message) is not None
+
+
+def kind_of(message: str) -> str:
+    """Return the kind of error that a message states or suggests, or an empty string."""
+    error = parse_error(message)
+    return error.kind if error else ""
 
 
 def quote(text: str) -> str:

@@ -4,10 +4,9 @@ import re
 import shlex
 from dataclasses import replace
 
-from ...domain.cluster import KINDS, Container, Object, Pod, Reference, Service
+from ...domain.cluster import KINDS, Object, Pod, Reference, Service
 from ...domain.cluster.workloads import Managed
 from ..defects.detected import DetectedDefect, side_note_on_response
-from .failing_pods import FailingPods
 from .kubectl import kubectl, on
 from .mutations import mutation_behind
 from .view import Cluster
@@ -36,7 +35,8 @@ def _of_injected_container(defect: DetectedDefect) -> DetectedDefect | None:
     if not defect.app or not defect.explains:
         return None
     failing = defect.explains[0]
-    container = _injected_container_in(defect.what, failing)
+    named = (container for container in failing.pod.spec.every if container.name in defect.containers)
+    container = next((each for each in named if failing.app.is_injected(each)), None)
     if container is None:
         return None
     # The pods of an earlier revision would get the same container, so a rollback does not help either.
@@ -48,14 +48,6 @@ def _of_injected_container(defect: DetectedDefect) -> DetectedDefect | None:
         "injector's configuration, or with the pod annotations that the injector reads."
     )
     return replace(defect, fix=fix, command=on(failing.pod, "describe"))
-
-
-def _injected_container_in(description: str, failing: FailingPods) -> Container | None:
-    for container in failing.pod.spec.every:
-        is_mentioned = f"container {container.name} " in description or f"image {container.image} " in description
-        if is_mentioned and failing.app.is_injected(container):
-            return container
-    return None
 
 
 def _of_mutated_pod(defect: DetectedDefect, cluster: Cluster) -> DetectedDefect | None:

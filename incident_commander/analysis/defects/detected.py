@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal
 
 from ...domain.account import Resource
 from ...domain.base import ServiceName
@@ -34,6 +34,23 @@ LATENT = 0.3
 MAX_LISTED_SERVICES = 50
 """The maximum number of affected services in a stored defect, which limits its size when a whole cluster fails."""
 
+MAX_TITLE_WORDS = 12
+"""The maximum length of a title, which must fit into a heading or the subject of a message."""
+
+PodValue = Literal[
+    "memory limit",
+    "memory request",
+    "CPU request",
+    "probes",
+    "image",
+    "pull policy",
+    "node selector",
+    "affinity",
+    "scheduler",
+    "user",
+]
+"""A value in which a pod may differ from its template, for example because a webhook has changed it."""
+
 Aspect = Callable[[Template], object]
 """A function that extracts the part of a pod template that a defect depends on."""
 
@@ -56,11 +73,15 @@ class DetectedDefect:
 
     Attributes:
         app: The workload that has the defect, or None if the defect is attributed to `name`.
+        title: A clause of at most `MAX_TITLE_WORDS` words that names the service or resource and says what is wrong. It
+            begins in lower case unless it begins with a name, and has no quotations, labels or generated identifiers.
         about: The object to correct, or None if the workload itself must be corrected.
         is_dated: Whether `since` is the time at which the defect began. If false, the defect may have begun at any time
             after `since`.
         explains: The failing pods that the defect explains. Defects from later checks about these pods are ignored.
         aspect: The relevant part of the pod template. If a rollout changed this part, a rollback fixes the defect.
+        pod_values: The values of the failing pod that the defect depends on.
+        containers: The names of the containers that the defect is about.
         shared: A key that groups defects with the same cause, such as a quota or a node.
         is_symptom: Whether a defect in one of the workload's dependencies could explain this one.
         victims: Other services that fail because of the defect.
@@ -68,6 +89,7 @@ class DetectedDefect:
         resource: The AWS resource to correct.
         change: The change in an AWS account that introduced the defect.
         rollout: The reference of the release whose rollback removes the defect.
+        undo_instruction: The part of `fix` that says how to undo `change`.
         signs: The observations that show its impact.
         lacks: The kind, namespace and name of the objects that are missing, which an operator may have to create.
         needs_node: Whether a new node would let the pods run.
@@ -86,6 +108,7 @@ class DetectedDefect:
 
     app: App | None
     fault: FaultKind
+    title: str
     what: str
     fix: str
     command: str
@@ -96,6 +119,8 @@ class DetectedDefect:
     is_dated: bool = True
     explains: tuple[FailingPods, ...] = ()
     aspect: Aspect | None = None
+    pod_values: tuple[PodValue, ...] = ()
+    containers: tuple[str, ...] = ()
     shared: str = ""
     is_symptom: bool = False
     victims: tuple[ServiceName, ...] = ()
@@ -103,6 +128,7 @@ class DetectedDefect:
     resource: Resource | None = None
     change: Change | None = None
     rollout: str = ""
+    undo_instruction: str = ""
     cures: tuple[Cure, ...] = ()
     signs: tuple[Clue, ...] = ()
     lacks: tuple[tuple[str, str, str], ...] = ()
@@ -156,6 +182,7 @@ class DetectedDefect:
             cluster=self.cluster,
             account=self.account,
             object=self.subject,
+            title=self.title,
             what=self.what,
             fix=self.fix,
             command=self.command,
@@ -188,10 +215,13 @@ def of_pods(
     failing: FailingPods,
     *,
     fault: FaultKind,
+    title: str,
     what: str,
     fix: str,
     command: str,
     aspect: Aspect | None = None,
+    pod_values: tuple[PodValue, ...] = (),
+    containers: tuple[str, ...] = (),
     certainty: float = PROVEN,
     about: Object | None = None,
     shared: str = "",
@@ -201,6 +231,7 @@ def of_pods(
     return DetectedDefect(
         app=failing.app,
         fault=fault,
+        title=title,
         what=what,
         fix=fix,
         command=command,
@@ -209,6 +240,8 @@ def of_pods(
         about=about,
         explains=(failing,),
         aspect=aspect,
+        pod_values=pod_values,
+        containers=containers,
         shared=shared,
         is_symptom=is_symptom,
     )

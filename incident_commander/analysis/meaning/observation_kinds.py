@@ -16,6 +16,8 @@ CONNECTING = frozenset(("refused", "unreachable", "timed_out", "unavailable"))
 """The kinds that say that a dependency did not answer, but not why."""
 NOT_REACHED = CONNECTING | {"name_not_found"}
 """The kinds that say that a call got no answer from its dependency, or did not even find its address."""
+NO_ANSWER = (CONNECTING - {"refused"}) | {"pool_full", "overran"}
+"""The kinds that a caller reports if its packets are dropped. Its pool or its own time limit may give up first."""
 OF_CLOUD_ROLE = frozenset(("role_denied", "no_credentials"))
 """The kinds that say that a service cannot use its role in the cloud."""
 ACCESS_DENIED = OF_CLOUD_ROLE | {"bad_login", "forbidden"}

@@ -10,6 +10,7 @@ from ....domain.base import ServiceName
 from ....domain.telemetry import Change
 from ....domain.texts.secret_patterns import HIDDEN
 from ...defects.detected import CERTAIN, POSSIBLE, PROBABLE, DetectedDefect
+from ...meaning.observation_kinds import ACCESS_DENIED, NO_ANSWER
 from ..blame import Blamed, edits_of, first_similar_edit, growth_of, release_of
 from ..explaining import defect_of
 from ..logged_errors import ANY_ERROR, LoggedError
@@ -44,6 +45,7 @@ _AROUND_HOST = re.compile(r"^\w+://(?:\[hidden\]@)?|[:/].*")
 """Matches the parts of an address before and after its host name."""
 _CHANGED = Signature(
     fault="bad_config",
+    title="{service} began failing after its {noun} was changed",
     what="The problem in {service} began right after a change",
     fix="Check whether the change was intended, and undo it if it was not.",
     command="aws cloudtrail lookup-events --lookup-attributes AttributeKey=EventName,AttributeValue={call}",
@@ -51,7 +53,7 @@ _CHANGED = Signature(
 _NETWORK_KINDS = ("security_group", "network_acl", "route_table", "nat_gateway", "subnet", "vpc")
 _PROVABLE_KINDS = (*_NETWORK_KINDS, "role", "target_group")
 """The types of resources in which a harmful change leaves a defect that another check can usually prove."""
-_REFUSED = re.compile(r"timed?.?out|unreach|denied|not authorized|forbidden", re.I)
+_BLOCKED_OR_DENIED = NO_ANSWER | ACCESS_DENIED
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,7 +207,7 @@ def _certainty_by_timing(suspect: _Suspect, delay_seconds: float, account: Accou
     takes_away = suspect.is_removal or suspect.reducing_edit is not None
     if suspect.resource.kind in _PROVABLE_KINDS:
         removes_targets = suspect.resource.kind == "target_group" and takes_away
-        return POSSIBLE if removes_targets or account.logged_error(suspect.services, _REFUSED) else None
+        return POSSIBLE if removes_targets or account.logged_error(suspect.services, _BLOCKED_OR_DENIED) else None
     if takes_away:
         return PROBABLE if delay_seconds <= _AFTER_REDUCTION_SECONDS else POSSIBLE
     if delay_seconds <= _AT_ONCE_SECONDS:

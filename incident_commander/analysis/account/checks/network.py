@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from ....domain.account import ApiCall, Resource
 from ....domain.base import ServiceName
 from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROVEN, DetectedDefect
+from ...meaning.observation_kinds import CONNECTING, NO_ANSWER
 from ..blame import Blamed, blamed_for
 from ..explaining import defect_of
 from ..logged_errors import LoggedError
@@ -14,21 +15,24 @@ from ..reachability import Block, block_between
 from ..signatures import Signature
 from ..view import Account
 
-_NO_ANSWER = re.compile(r"timed?.?out|ETIMEDOUT|E(?:HOST|NET)UNREACH|unreachable|no route|link failure", re.I)
 _PORT = re.compile(r"(?:[\w\]]:|port[ =]+)(\d{2,5})\b(?![:.]\d)")
 _HEALTH_CHECK = re.compile(r"Target\.Timeout|Request timed out")
-_BLOCKED = Signature(fault="network_fault", what="{caller} cannot reach {target} on port {port}", fix="")
+_BLOCKED = Signature(
+    fault="network_fault",
+    title="a {noun} blocks {caller} from reaching {target}",
+    what="{caller} cannot reach {target} on port {port}",
+    fix="",
+)
 _MOVED = _BLOCKED.updated({"settings": re.compile(r"securityGroup|subnet", re.I)})
 _BLOCKING_CALLS = re.compile(r"Revoke|ModifySecurityGroupRules|NetworkAcl|Route|DeleteNatGateway|DetachInternetGateway")
 _FAILING_HOST = Signature(
     fault="dependency_failure",
+    title="requests from {service} to the external host {name} fail",
     what="The requests of {service} to {name}, which is outside this account, fail",
     fix="Check the status page of {name}, and tell its operator.",
     command="curl --silent --show-error --head --max-time 10 https://{name}",
     is_symptom=True,
 )
-_HOST_FAILS = r"\b5\d\d\b|unavailable|bad gateway|ECONNRE|refused|reset by|hang up"
-_NOT_RESOLVED = re.compile(r"ENOTFOUND|EAI_AGAIN|not known|no such host|UnknownHost|resolve", re.I)
 _INTERNET = Resource(kind="host", id="", name="the internet")
 _HTTPS_PORT = 443
 _RUNS_CODE = ("ecs_service", "lambda_function", "auto_scaling_group")
@@ -74,9 +78,8 @@ def blocked_path(account: Account) -> Iterator[DetectedDefect]:
 
 def _failing_host(host: Resource, account: Account) -> Iterator[DetectedDefect]:
     """Yield a defect if new errors name a host outside the account. Any defect on the way to it explains those."""
-    pattern = re.compile(rf"(?s)^(?=.*(?:{_NO_ANSWER.pattern}|{_HOST_FAILS})).*?{re.escape(host.name)}", re.I)
-    error = account.logged_error(account.state.users(host), pattern)
-    if error and not _NOT_RESOLVED.search(error.text):
+    errors = account.logged_errors(account.state.users(host), CONNECTING | NO_ANSWER | {"failing"})
+    if error := next((error for error in errors if host.name.lower() in error.text.lower()), None):
         defect = defect_of(_FAILING_HOST, host, error.service, account, since=error.since, signs=[error.clue])
         yield replace(defect, certainty=CERTAIN, shared=host.id)
 
@@ -116,7 +119,7 @@ def _assumed_paths(
     """Yield a connection to each target if a service is affected. An address that is kept in a secret is unknown."""
     if caller.kind not in _RUNS_CODE:
         return
-    if service in account.abnormal or account.logged_error([service], _NO_ANSWER):
+    if service in account.abnormal or account.logged_error([service], NO_ANSWER):
         for target in targets:
             port = int(target.value("port") or _HTTPS_PORT)
             yield _Path(service=service, caller=caller, target=target, port=port, is_assumed=True)
@@ -200,7 +203,7 @@ def _covers_port(call: ApiCall, port: int) -> bool:
 def _timeouts(path: _Path, account: Account) -> tuple[LoggedError | None, bool]:
     """Return the caller's new timeouts that may be about a connection, and whether anything names that connection."""
     error_without_port = None
-    for error in account.logged_errors([path.service], _NO_ANSWER):
+    for error in account.logged_errors([path.service], NO_ANSWER):
         ports = {int(port) for port in _PORT.findall(error.text)}
         if path.port in ports or path.target.name in error.text:
             return error, True

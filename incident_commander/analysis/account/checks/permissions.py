@@ -11,6 +11,7 @@ from ....domain.account_fields import canonical
 from ....domain.base import ServiceName
 from ...clues import Clue
 from ...defects.detected import CERTAIN, PROVEN, DetectedDefect
+from ...meaning.observation_kinds import ACCESS_DENIED
 from ...words import quoted
 from ..blame import Blamed, blamed_for
 from ..evidence import MAX_QUOTE_CHARACTERS
@@ -20,12 +21,13 @@ from ..signatures import Signature
 from ..timing import MAX_REPORT_AGE_SECONDS, RECENT_SECONDS
 from ..view import Account
 
-_DENIED = re.compile(
+_DENIED_REQUEST = re.compile(
     r"(?:(?:assumed-)?role/(?P<role>[\w+=,.@-]+)\S* )?is not authorized to perform:? (?P<action>[\w-]+:\w+)"
     r"""(?: on resource:? \\?["']?(?P<resource>arn:[\w./:+=@-]+\w))?(?P<why>[^\n]{0,200})"""
     r"|\((?:AccessDenied\w*|AuthorizationError|403)\) when calling the (?P<operation>\w+) operation"
     r"(?!.*not authorized to perform)"
 )
+"""Extracts the role, the action and the resource from a denial by AWS."""
 _OTHER_POLICY = re.compile(
     r"(?:explicit deny in an? |because no )(resource-based|service control|resource control|VPC endpoint|session"
     r"|permissions boundary)"
@@ -38,6 +40,7 @@ _PUT = "aws iam put-role-policy --role-name {role_name} --policy-name {policy} -
 _QUEUE_POLICY = "aws sqs get-queue-attributes --queue-url {url} --attribute-names Policy"
 _NOT_AUTHORIZED = Signature(
     fault="authentication_failure",
+    title="{service} is not authorized to perform {action}",
     what="{service} is not authorized to perform {action}{on}",
     fix="If {service} should be able to do that, allow {action} in a policy of its role.",
     calls=re.compile("Policy|Permission|RevokeGrant"),
@@ -46,6 +49,7 @@ _NOT_AUTHORIZED = Signature(
 )
 _NOT_INVOKED = Signature(
     fault="authentication_failure",
+    title="{invoker} has no permission to {verb} {service}",
     what="{invoker} has no permission to {verb} {service}",
     fix="Allow {principal} in the resource policy of {name}.",
     command="aws lambda add-permission --function-name {function} --statement-id {statement} "
@@ -59,7 +63,7 @@ _FAILURE_METRICS = ("5XXError", "5xx", "FailedInvocations", "NumberOfNotificatio
 
 @dataclass(frozen=True, slots=True)
 class _Denial:
-    """A message which says that a service was denied an action. `match` is a match of `_DENIED`."""
+    """A message which says that a service was denied an action. `match` is a match of `_DENIED_REQUEST`."""
 
     service: ServiceName
     match: re.Match[str]
@@ -98,7 +102,7 @@ def _denials_in_cloudtrail(account: Account) -> Iterator[_Denial]:
         at = change.at.timestamp()
         if change.call is None or at < account.onset - MAX_REPORT_AGE_SECONDS:
             continue
-        match = _DENIED.search(change.call.error)
+        match = _DENIED_REQUEST.search(change.call.error)
         role = account.state.find(f"iam:{match['role']}") if match else None
         if match is None or role is None:
             continue
@@ -114,7 +118,7 @@ def _denials_in_reports(account: Account) -> Iterator[_Denial]:
             continue
         for report in sorted(resource.reports, key=lambda report: report.at or account.state.at, reverse=True):
             at = report.at.timestamp() if report.at else account.onset
-            if at >= account.onset - RECENT_SECONDS and (match := _DENIED.search(report.text)):
+            if at >= account.onset - RECENT_SECONDS and (match := _DENIED_REQUEST.search(report.text)):
                 clue = Clue("account", f"AWS reports {quoted(report.text, MAX_QUOTE_CHARACTERS)}.", DETAIL, at)
                 yield _Denial(resource.service, match, clue)
 
@@ -122,8 +126,9 @@ def _denials_in_reports(account: Account) -> Iterator[_Denial]:
 def _denials_in_logs(account: Account) -> Iterator[_Denial]:
     """Yield the denials in new log lines, the most frequent last."""
     services = {resource.service for resource in account.state.resources if resource.service}
-    for error in reversed(account.logged_errors(services, _DENIED)):
-        yield _Denial(error.service, error.match, error.clue)
+    for error in reversed(account.logged_errors(services, ACCESS_DENIED)):
+        if match := _DENIED_REQUEST.search(error.text):
+            yield _Denial(error.service, match, error.clue)
 
 
 def _finding_for_role(denial: _Denial, account: Account) -> DetectedDefect:

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 from dataclasses import replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from ....domain.account import ApiCall, Resource
 from ....domain.api_calls import HEALTH
@@ -26,25 +26,27 @@ _MAX_OUTAGE_CHARACTERS = 240
 """How much of the description of an AWS Health event is quoted. The rest is usually a log of updates."""
 _MAX_STALE_DELAY_SECONDS = 3600
 """If it is unknown when a service read a secret, a change of the secret is blamed for failed logins for this long."""
-_TEN_MINUTES_PREFIX = len("2024-01-01T12:0")
-"""Two ISO times that agree in this many characters are in the same ten minutes, and count as one event."""
+_MAX_ROTATION_TIME = timedelta(minutes=10)
+"""A change of a secret this close to its last rotation is a step of that rotation."""
 
 _OUTAGE = Signature(
     fault="dependency_failure",
+    title="AWS has an outage of {api}, which {service} needs",
     what="AWS reports an outage of {api} in {region}, which {service} needs: {report}",
     fix="Follow the event in the AWS Health Dashboard. Nothing in this account can fix it, so fail over if you can.",
     command="aws health describe-event-details --event-arns {event} --region us-east-1",
 )
-_SERVER_ERROR = re.compile(r"Internal ?(?:Server ?Error|Failure|Error)|Service ?Unavailable|ServiceException", re.I)
 _MISSING = Signature(
     fault="bad_config",
+    title="the {noun} that {service} needs does not exist",
     what="{service} refers to the {label}{through}, which does not exist",
     fix="Restore the {label}, or correct the reference to it.",
     calls=re.compile("Delete"),
 )
-_NOT_FOUND = re.compile(r"NotFound|NonExistent|DoesNotExist|NoSuch|does not exist|can't find|not found", re.I)
+_NOT_FOUND = frozenset(("missing", "missing_in_database", "name_not_found"))
 _STALE = Signature(
     fault="authentication_failure",
+    title="{service} still uses the old value of a changed {noun}",
     what="The {label} was {verb} at {time} UTC, and {service} still uses the old value{tasks}",
     fix="Restart {service}, so that it reads the new value.",
     calls=re.compile("PutSecretValue|RotateSecret|UpdateSecret|PutParameter"),
@@ -56,13 +58,9 @@ _STALE_IN_ECS = _STALE.updated(
     }
 )
 _STALE_ELSEWHERE = _STALE.updated({"fix": "Make {service} read the secret again, for example by deploying it."})
-_REFUSED_LOGIN = re.compile(
-    r"authentication failed|Access denied for user|WRONGPASS|NOAUTH|Login failed|\b401\b|Unauthorized"
-    r"|invalid (?:password|credentials|api.?key|token)",
-    re.I,
-)
 _POISON = Signature(
     fault="bad_data",
+    title="{service} cannot process some of its messages",
     what="{service} cannot process some messages, which end in the dead-letter queue {name}",
     fix="Read one of the messages, and correct its sender or the code that reads it. Then redrive the queue.",
     command="aws sqs receive-message --queue-url {url} --visibility-timeout 0",
@@ -140,7 +138,7 @@ def _resources_in_outage(event: Change, call: ApiCall, account: Account) -> Iter
 def _server_errors(resource: Resource, account: Account) -> list[Clue]:
     """Return the log lines and metrics which show that AWS fails to serve the requests to a resource."""
     signs = []
-    if error := account.logged_error([*account.state.users(resource), *account.callers(resource)], _SERVER_ERROR):
+    if error := account.logged_error([*account.state.users(resource), *account.callers(resource)], {"failing"}):
         signs.append(error.clue)
     if rise := account.rise(resource, "SystemErrors"):
         signs.append(rise)
@@ -196,7 +194,7 @@ def _certainty_of_reference(
 def _stale_secrets(secret: Resource, account: Account) -> Iterator[DetectedDefect]:
     """Yield a defect for each service whose logins began to fail after a secret that it read at its start changed."""
     for user in account.state.using(secret):
-        error = account.logged_error([user.service], _REFUSED_LOGIN) if user.service else None
+        error = account.logged_error([user.service], {"bad_login"}) if user.service else None
         if error is None:
             continue
         blamed = blamed_for(_STALE, [secret], error.since, account)
@@ -233,7 +231,8 @@ def _uses_old_value(user: Resource, changed_at: datetime, error: LoggedError) ->
 
 
 def _placeholders_of_secret(secret: Resource, user: Resource, changed_at: datetime) -> dict[str, str]:
-    was_rotated = secret.value("LastRotatedDate")[:_TEN_MINUTES_PREFIX] == changed_at.isoformat()[:_TEN_MINUTES_PREFIX]
+    rotated_at = secret.value("LastRotatedDate")
+    was_rotated = rotated_at and abs(datetime.fromisoformat(rotated_at) - changed_at) <= _MAX_ROTATION_TIME
     return {
         "verb": "rotated" if was_rotated else "given a new value",
         "time": f"{changed_at:%H:%M}",
@@ -278,4 +277,4 @@ def _consumers(sources: list[Resource], account: Account) -> list[ServiceName]:
 def _is_about_dependency(error: LoggedError) -> bool:
     """Return whether an error says that a dependency did not answer, in which case the messages are not at fault."""
     reason = parse_error(error.text)
-    return reason is not None and not reason.is_vague and reason.kind in (*CONNECTING, "timed_out")
+    return reason is not None and not reason.is_vague and reason.kind in CONNECTING

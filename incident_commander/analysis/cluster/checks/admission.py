@@ -53,14 +53,17 @@ class _Refusal:
         fault: FaultKind,
         reason: str,
         *,
+        obstacle: str,
         fix: str,
         command: str,
         aspect: Aspect | None,
         about: Object | None = None,
     ) -> DetectedDefect:
+        """Return the defect. `obstacle` is a few words for what refuses the pods, such as `a full quota`."""
         return DetectedDefect(
             app=self.app,
             fault=fault,
+            title=f"{obstacle} blocks the pods of {self.app.name}",
             what=f"The pods of {self.app.name} cannot be created, because {reason}.",
             fix=fix,
             command=command,
@@ -140,7 +143,12 @@ def _account(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
         fix = f"Create the service account {name}."
         command = kubectl(app.namespace, "create", "serviceaccount", name)
     return refusal.defect(
-        "bad_config", reason, fix=fix, command=command, aspect=lambda pods: pods.spec.service_account_name
+        "bad_config",
+        reason,
+        obstacle="a missing service account",
+        fix=fix,
+        command=command,
+        aspect=lambda pods: pods.spec.service_account_name,
     )
 
 
@@ -150,7 +158,14 @@ def _quota(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
         name, resource = unspecified.groups()
         reason = f"ResourceQuota {name} requires every container to set {resource}"
         fix = f"Set {resource} for each container of {app.name}, or add a LimitRange with defaults."
-        return refusal.defect("quota_exhaustion", reason, fix=fix, command=change(app, "edit"), aspect=_resources)
+        return refusal.defect(
+            "quota_exhaustion",
+            reason,
+            obstacle="a quota that requires resource settings",
+            fix=fix,
+            command=change(app, "edit"),
+            aspect=_resources,
+        )
     if exceeded := _QUOTA.search(refusal.message):
         name, resource, request = exceeded.groups()
         if not cluster.state.lists_all(ResourceQuota, app.namespace):
@@ -165,7 +180,9 @@ def _unread_quota(refusal: _Refusal, name: str, resource: str) -> DetectedDefect
     reason = f"they would exceed the limit of ResourceQuota {name} on {resource}"
     fix = f"Raise the limit on {resource} in ResourceQuota {name}, or reduce usage in the namespace."
     command = kubectl(namespace, "edit", "resourcequota", name)
-    defect = refusal.defect("quota_exhaustion", reason, fix=fix, command=command, aspect=_resources)
+    defect = refusal.defect(
+        "quota_exhaustion", reason, obstacle="an exhausted resource quota", fix=fix, command=command, aspect=_resources
+    )
     return replace(defect, shared=f"ResourceQuota {namespace}/{name}")
 
 
@@ -184,7 +201,15 @@ def _exhausted_quota(refusal: _Refusal, needs: dict[str, float], cluster: Cluste
         new_limit = quantity_text(name, quantity(quota.status.used.get(name, "0")) + (missing_pods + 1) * per_pod)
         fix = f"Raise the limit on {name} in ResourceQuota {quota.name}, or reduce usage in the namespace."
         command = patch(quota, {"spec": {"hard": {name: new_limit}}})
-        return refusal.defect("quota_exhaustion", reason, fix=fix, command=command, aspect=_resources, about=quota)
+        return refusal.defect(
+            "quota_exhaustion",
+            reason,
+            obstacle="an exhausted resource quota",
+            fix=fix,
+            command=command,
+            aspect=_resources,
+            about=quota,
+        )
     return None
 
 
@@ -208,14 +233,20 @@ def _limit_range(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
             reason = f"LimitRange {limits.name} {violation}"
             fix = f"Change the requests and limits of {app.name} to fit LimitRange {limits.name}, or widen the range."
             return refusal.defect(
-                "bad_config", reason, fix=fix, command=change(app, "edit"), aspect=_resources, about=limits
+                "bad_config",
+                reason,
+                obstacle="a limit range",
+                fix=fix,
+                command=change(app, "edit"),
+                aspect=_resources,
+                about=limits,
             )
     if not is_reported:
         return None
     reason = f"they violate a LimitRange of namespace {app.namespace}: {quote(_PREAMBLE.sub('', refusal.message))}"
     fix = f"Change the requests and limits of {app.name} to fit the LimitRange, or widen the range."
     command = kubectl(app.namespace, "describe", "limitrange")
-    return refusal.defect("bad_config", reason, fix=fix, command=command, aspect=_resources)
+    return refusal.defect("bad_config", reason, obstacle="a limit range", fix=fix, command=command, aspect=_resources)
 
 
 def _violations(limits: LimitRange, pods: Template) -> Iterator[str]:
@@ -239,7 +270,14 @@ def _webhook(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
     if denial := _WEBHOOK_DENIED.search(refusal.message):
         reason = f"the admission webhook {denial[1]} denies them: {quote(denial[2])}"
         fix = f"Change {refusal.app.name} to meet the requirements of the webhook {denial[1]}."
-        return refusal.defect("bad_config", reason, fix=fix, command=change(refusal.app, "edit"), aspect=anything)
+        return refusal.defect(
+            "bad_config",
+            reason,
+            obstacle="an admission webhook",
+            fix=fix,
+            command=change(refusal.app, "edit"),
+            aspect=anything,
+        )
     if failure := _WEBHOOK_FAILED.search(refusal.message):
         return _unreachable_webhook(refusal, name=failure[1], error=failure[2], cluster=cluster)
     return None
@@ -256,7 +294,15 @@ def _unreachable_webhook(refusal: _Refusal, *, name: str, error: str, cluster: C
     if configuration:
         command = on(configuration, "describe")  # a webhook may enforce a policy, so no command turns it off
     return replace(
-        refusal.defect("control_plane_failure", reason, fix=fix, command=command, aspect=None, about=configuration),
+        refusal.defect(
+            "control_plane_failure",
+            reason,
+            obstacle="an unreachable admission webhook",
+            fix=fix,
+            command=command,
+            aspect=None,
+            about=configuration,
+        ),
         app=server or refusal.app,
         victims=(refusal.app.service,),
         shared=f"webhook {name}",
@@ -284,6 +330,7 @@ def _other(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
         return DetectedDefect(
             app=app,
             fault="bad_config",
+            title=f"{app.name} is still missing pods after an earlier rejection",
             what=what,
             fix=fix,
             command=change(app, "rollout restart"),
@@ -294,7 +341,9 @@ def _other(refusal: _Refusal, cluster: Cluster) -> DetectedDefect | None:
         return None
     fix = f"Change the pod template of {app.name} so that the API server accepts it."
     reason = f"the API server rejects them: {quote_line(message)}"
-    return refusal.defect("bad_config", reason, fix=fix, command=change(app, "edit"), aspect=anything)
+    return refusal.defect(
+        "bad_config", reason, obstacle="the API server", fix=fix, command=change(app, "edit"), aspect=anything
+    )
 
 
 def _resources(pods: Template) -> object:

@@ -34,6 +34,7 @@ def _without_metric(scaler: Autoscaler, app: App, condition: Condition, cluster:
     return DetectedDefect(
         app=app,
         fault="bad_config",
+        title=f"the autoscaler of {app.name} cannot read its metric",
         what=what,
         fix=fix,
         command=on(scaler, "describe"),
@@ -54,6 +55,7 @@ def _at_maximum(scaler: Autoscaler, app: App, condition: Condition) -> DetectedD
     return DetectedDefect(
         app=app,
         fault="overload",
+        title=f"{app.name} needs more replicas than its autoscaler allows",
         what=what,
         fix=fix,
         command=command,

@@ -38,6 +38,7 @@ def unusable_claim(failing: FailingPods, name: str, cluster: Cluster) -> Detecte
     return of_pods(
         failing,
         fault="volume_failure",
+        title=f"{app.name} cannot start because its volume claim has no usable volume",
         what=what,
         fix=explanation.fix,
         command=explanation.command,
@@ -70,6 +71,7 @@ def _missing(failing: FailingPods, name: str, cluster: Cluster) -> DetectedDefec
         return of_pods(
             failing,
             fault="quota_exhaustion",
+            title=f"a storage quota blocks the volume claim of {app.name}",
             what=what,
             fix=fix,
             command=on(full.quota, "edit"),
@@ -80,6 +82,7 @@ def _missing(failing: FailingPods, name: str, cluster: Cluster) -> DetectedDefec
     return of_pods(
         failing,
         fault="volume_failure",
+        title=f"{app.name} cannot start because its volume claim does not exist",
         what=f"{what}.",
         fix=fix,
         command=kubectl(app.namespace, "get", "pvc"),

@@ -47,6 +47,8 @@ def _scheduler(cluster: Cluster) -> Iterator[DetectedDefect]:
             yield of_pods(
                 failing,
                 fault="unschedulable",
+                title=f"the pods of {app.name} wait for a scheduler that ignores them",
+                pod_values=("scheduler",),
                 what=what,
                 fix=fix,
                 command=command,
@@ -88,6 +90,7 @@ def _stalled(
     return DetectedDefect(
         app=None,
         fault="control_plane_failure",
+        title=f"{component} is not working",
         what=what,
         fix=fix,
         command=command,

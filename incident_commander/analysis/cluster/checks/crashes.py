@@ -10,7 +10,7 @@ from ....domain.findings import FaultKind
 from ....domain.texts.wording import counted, duration, listed
 from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, DetectedDefect, anything, of_pods
 from ..apps import App
-from ..errors import fault_of, with_cause
+from ..errors import fault_of, title_with_error, with_cause
 from ..failing_pods import FailingPods, keeps_ending
 from ..kubectl import on
 from ..output import errors_before, last_words, quote, quote_fully, quote_line, recent_output
@@ -61,7 +61,7 @@ def _crash(failing: FailingPods, container: Container, status: ContainerStatus, 
     # A last line such as "context deadline exceeded" only says that the process gave up.
     earlier = [] if fault_of(last_line) else errors_before(last_line, output)
     reason = _most_informative(earlier, last_line)
-    what = f"{failing.title(container)} {_how_it_exits(status)}"
+    what = f"{failing.subject(container)} {_how_it_exits(status)}"
     what += f"; its last output was {quote_fully(last_line)}." if last_line else "."
     if reason:
         what += f" Before that, it logged {quote_fully(reason)}."
@@ -72,6 +72,8 @@ def _crash(failing: FailingPods, container: Container, status: ContainerStatus, 
     defect = of_pods(
         failing,
         fault=_fault(error),
+        title=title_with_error(_crash_title(failing, container), error),
+        containers=(container.name,),
         what=what,
         fix=fix,
         command=command,
@@ -80,6 +82,12 @@ def _crash(failing: FailingPods, container: Container, status: ContainerStatus, 
         is_symptom=True,
     )
     return with_cause(defect, failing, container, error, cluster, earlier=" ".join(earlier))
+
+
+def _crash_title(failing: FailingPods, container: Container) -> str:
+    if container.name == failing.pod.main.name:
+        return f"{failing.app.name} keeps crashing"
+    return f"container {container.name} of {failing.app.name} crashes"
 
 
 def _most_informative(errors: list[str], last_line: str) -> str:
@@ -116,6 +124,7 @@ def _stuck(failing: FailingPods, waited: timedelta, detail: str = "") -> Detecte
     return of_pods(
         failing,
         fault="service_down",
+        title=f"a pod of {failing.app.name} does not become ready",
         what=what,
         fix=f"Read the events and logs of the pod {failing.pod.name}.",
         command=on(failing.pod, "describe"),
@@ -138,6 +147,8 @@ def _stuck_initialising(
         detail += f" (its last output is {quote_line(line)})"
     defect = replace(
         _stuck(failing, waited, detail),
+        title=f"{failing.app.name} is stuck waiting for its container {name}",
+        containers=(name,),
         fix=f"Find out what {name} is waiting for.",
         command=on(failing.pod, "logs", "-c", name),
     )
@@ -149,12 +160,19 @@ def _stuck_unready(failing: FailingPods, waited: timedelta) -> DetectedDefect:
     if isinstance(app.owner, Job) and (sidecars := _outliving(pod)):
         what = f"Job {app.owner.name} cannot finish: its work is done, but the sidecar {sidecars} is still running."
         fix = f"Run {sidecars} as a native sidecar, which Kubernetes stops when the Job's work is done."
-        return replace(_stuck(failing, waited), what=what, fix=fix)
+        return replace(
+            _stuck(failing, waited), title=f"a sidecar keeps the job {app.name} from finishing", what=what, fix=fix
+        )
     if gate := _failing_gate(pod):
         detail = f", because its readiness gate {gate.type} reports {quote_fully(gate.message or gate.reason)}"
         defect = _stuck(failing, waited, detail)
         fix = f"Correct the health check that the gate reports on, or make {app.name} pass it."
-        return replace(defect, fix=fix, certainty=CERTAIN if waited >= _STUCK_AFTER else defect.certainty)
+        return replace(
+            defect,
+            title=f"{app.name} fails its readiness gate",
+            fix=fix,
+            certainty=CERTAIN if waited >= _STUCK_AFTER else defect.certainty,
+        )
     if failing.is_creating and (message := failing.warning("FailedCreatePodSandBox", "FailedCreatePodContainer")):
         return _stuck(failing, waited, f", because its sandbox cannot be created: {quote(message)}")
     unready = pod.status.condition("Ready", "False")
@@ -176,9 +194,11 @@ def _job_failure(app: App, job: Job, condition: Condition, cluster: Cluster) -> 
     crashes = [ended for ended in ends if ended and ended.exit_code]
     line = last_words(cluster.output(app, job.created))
     fault = _fault(line)
+    title = title_with_error(f"the job {app.name} failed", line)
     what = f"Job {job.name} has failed ({condition.reason})"
     if any(crash.reason == "OOMKilled" for crash in crashes):
         fault = "out_of_memory"
+        title = f"the job {app.name} ran out of memory"
         what += ", because its container was OOM-killed at its memory limit"
     elif crashes:
         what += f" with exit code {crashes[-1].exit_code}"
@@ -188,6 +208,7 @@ def _job_failure(app: App, job: Job, condition: Condition, cluster: Cluster) -> 
     return DetectedDefect(
         app=app,
         fault=fault,
+        title=title,
         what=what,
         fix=fix,
         command=command,

@@ -106,6 +106,7 @@ def _unexposed(call: Call, server: App) -> DetectedDefect:
     return DetectedDefect(
         app=server,
         fault="routing_misconfiguration",
+        title=f"{server.name} has no Service, so {call.caller.name} cannot reach it",
         what=what,
         fix=f"Create the Service {server.name} again.",
         command=on(server.owner, "expose", *ports),
@@ -143,12 +144,21 @@ def _wrong_port(call: Call, service: Service, cluster: Cluster) -> DetectedDefec
         what = f"{offered}, but {app.name} calls it on port {address.port}."
         fix = f"Change the port of Service {service.name} to {address.port}."
         command = patch(service, [{"op": "replace", "path": "/spec/ports/0/port", "value": address.port}], "json")
-        defect = misrouted(servers[0], service, what=what, fix=fix, command=command, certainty=CERTAIN)
+        defect = misrouted(
+            servers[0],
+            service,
+            title=f"the Service {service.name} does not serve the port that {app.name} calls",
+            what=what,
+            fix=fix,
+            command=command,
+            certainty=CERTAIN,
+        )
         return replace(defect, victims=(app.service,), shared=f"Service {service.path}")
     has_port_variable = address.port_variable != address.variable
     value = str(ports[0]) if has_port_variable else address.value.replace(str(address), f"{address.host}:{ports[0]}")
     what = f"The environment variable {address.port_variable} of {app.name} points to {address}, but {offered}."
-    return _misconfigured(call, what, variable=address.port_variable, value=value, certainty=CERTAIN)
+    title = f"{app.name} calls {service.name} on the wrong port"
+    return _misconfigured(call, what, title=title, variable=address.port_variable, value=value, certainty=CERTAIN)
 
 
 def _has_service_changed(call: Call, all_calls: list[Call], pod_ports: set[int]) -> bool:
@@ -169,6 +179,7 @@ def _without_cluster_dns(app: App) -> Iterator[DetectedDefect]:
         yield DetectedDefect(
             app=app,
             fault="routing_misconfiguration",
+            title=f"the DNS policy of {app.name} bypasses the cluster's DNS",
             what=what,
             fix=f"Set the dnsPolicy of {app.name} to {policy}.",
             command=patch_pods(app, {"dnsPolicy": policy, "dnsConfig": None}),
@@ -182,10 +193,13 @@ def _readdress(call: Call, reason: str, *, host: str, certainty: float) -> Detec
     address = call.address
     what = f"The environment variable {address.variable} of {call.caller.name} points to {address}, {reason}."
     value = address.value.replace(address.host, host) if host else ""
-    return _misconfigured(call, what, variable=address.variable, value=value, certainty=certainty)
+    title = f"{call.caller.name} calls a Service that does not exist"
+    if host:
+        title = f"{call.caller.name} has the wrong address for {host}"
+    return _misconfigured(call, what, title=title, variable=address.variable, value=value, certainty=certainty)
 
 
-def _misconfigured(call: Call, what: str, *, variable: str, value: str, certainty: float) -> DetectedDefect:
+def _misconfigured(call: Call, what: str, *, title: str, variable: str, value: str, certainty: float) -> DetectedDefect:
     """Return a defect about a wrong variable. `value` is the correct value, or an empty string if it is unknown."""
     app = call.caller
     if not value:
@@ -200,6 +214,7 @@ def _misconfigured(call: Call, what: str, *, variable: str, value: str, certaint
     return DetectedDefect(
         app=app,
         fault="routing_misconfiguration",
+        title=title,
         what=what,
         fix=fix,
         command=command,

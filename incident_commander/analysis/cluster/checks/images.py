@@ -43,18 +43,28 @@ def _pull_failure(failing: FailingPods, container: Container, *, state: str, mes
         )
     message = message.replace(f' "{image}"', "")
     registry = _registry_of(image)
+    title = f"{app.name} cannot pull its image"
     if explanation := _not_attempted(app, container, state):
-        return _defect(failing, image, explanation)
+        defect = _defect(failing, container, title, explanation)
+        return replace(defect, pod_values=("image", "pull policy")) if state == "ErrImageNeverPull" else defect
     if explanation := _registry_problem(failing, registry, message):
-        defect = _defect(failing, image, explanation)
+        defect = _defect(failing, container, f"{app.name} cannot use the registry of its image", explanation)
         return replace(defect, shared=f"registry {registry}", aspect=_images if app.ready_pods else _registries)
-    return _defect(failing, image, _rejection(failing, registry, state, message))
+    return _defect(failing, container, title, _rejection(failing, registry, state, message))
 
 
-def _defect(failing: FailingPods, image: str, explanation: Explanation) -> DetectedDefect:
-    what = f"The image {image} of {failing.app.name} cannot be pulled, because {explanation.reason}."
+def _defect(failing: FailingPods, container: Container, title: str, explanation: Explanation) -> DetectedDefect:
+    what = f"The image {container.image} of {failing.app.name} cannot be pulled, because {explanation.reason}."
     return of_pods(
-        failing, fault="image_pull_failure", what=what, fix=explanation.fix, command=explanation.command, aspect=_images
+        failing,
+        fault="image_pull_failure",
+        title=title,
+        what=what,
+        fix=explanation.fix,
+        command=explanation.command,
+        aspect=_images,
+        pod_values=("image",),
+        containers=(container.name,),
     )
 
 

@@ -70,6 +70,7 @@ def _load_balancer(entry: Ingress | Service, cluster: Cluster) -> Iterator[Detec
     yield DetectedDefect(
         app=next(iter(apps), None),
         fault="routing_misconfiguration",
+        title=f"the load balancer of {entry.name} cannot be set up",
         what=what,
         fix=fix,
         command=on(entry, "describe"),
@@ -93,11 +94,13 @@ def _missing_service(route: _Route, cluster: Cluster) -> DetectedDefect | None:
             fix=f"Route {route.path} to Service {similar[0]}.",
             command=route.replace_command("name", similar[0]),
         )
-        return _broken_route(route, cluster.find(Service, namespace, similar[0]), explanation, cluster)
+        return _broken_route(
+            route, cluster.find(Service, namespace, similar[0]), explanation, cluster, missing="Service"
+        )
     explanation = Explanation(
         reason=reason, fix=f"Create the Service {name}, or correct the route.", command=on(route.ingress, "edit")
     )
-    return _broken_route(route, None, explanation, cluster)
+    return _broken_route(route, None, explanation, cluster, missing="Service")
 
 
 def _missing_port(route: _Route, cluster: Cluster) -> DetectedDefect | None:
@@ -111,11 +114,11 @@ def _missing_port(route: _Route, cluster: Cluster) -> DetectedDefect | None:
         fix=f"Route {route.path} to port {ports[0]} of Service {service.name}.",
         command=route.replace_command("port", {"number": ports[0]}),
     )
-    return _broken_route(route, service, explanation, cluster)
+    return _broken_route(route, service, explanation, cluster, missing="port")
 
 
 def _broken_route(
-    route: _Route, intended: Service | None, explanation: Explanation, cluster: Cluster
+    route: _Route, intended: Service | None, explanation: Explanation, cluster: Cluster, *, missing: str
 ) -> DetectedDefect:
     ingress = route.ingress
     if intended:
@@ -126,6 +129,7 @@ def _broken_route(
     return DetectedDefect(
         app=app,
         fault="routing_misconfiguration",
+        title=f"the Ingress {ingress.name} routes to a {missing} that does not exist",
         what=f"Ingress {ingress.name} routes {route.path} to {explanation.reason}.",
         fix=explanation.fix,
         command=explanation.command,

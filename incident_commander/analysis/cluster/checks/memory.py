@@ -58,9 +58,18 @@ def _how_killed(status: ContainerStatus) -> str:
 
 def _defect(failing: FailingPods, container: Container, how: str, certainty: float) -> DetectedDefect:
     reason, fix, command = _exceeded_limit(failing, container)
-    what = f"{failing.title(container)} {how}, because {reason}."
+    what = f"{failing.subject(container)} {how}, because {reason}."
     return of_pods(
-        failing, fault="out_of_memory", what=what, fix=fix, command=command, aspect=_memory_use, certainty=certainty
+        failing,
+        fault="out_of_memory",
+        title=f"{failing.app.name} runs out of memory and is killed",
+        pod_values=("memory limit",),
+        containers=(container.name,),
+        what=what,
+        fix=fix,
+        command=command,
+        aspect=_memory_use,
+        certainty=certainty,
     )
 
 

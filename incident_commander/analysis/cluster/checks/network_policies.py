@@ -59,19 +59,30 @@ def _blocked_dns(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> I
     if not policies or not cluster.dependencies.get(app.service):
         return
     if not any(_allows_dns(rule, app, cluster) for policy in policies for rule in policy.spec.egress):
-        yield _blocked(app, policies, f"the egress traffic of {app.name} to DNS (port 53)", victim=app)
+        yield _blocked(
+            app,
+            policies,
+            f"the egress traffic of {app.name} to DNS (port 53)",
+            blocked=f"{app.name} from reaching DNS",
+            victim=app,
+        )
 
 
 def _blocked_call(caller: App, callee: App, policies: _Policies, cluster: Cluster) -> Iterator[DetectedDefect]:
     inbound = policies[callee, "Ingress"]
     outbound = policies[caller, "Egress"]
     ports = served_by(callee.template)
+    blocked = f"{caller.name} from reaching {callee.name}"
     ingress_rules = (rule for policy in inbound for rule in policy.spec.ingress if _opens(rule, ports, callee))
     egress_rules = (rule for policy in outbound for rule in policy.spec.egress if _opens(rule, ports, callee))
     if inbound and not any(_admits(rule.sources, callee, caller, cluster) for rule in ingress_rules):
-        yield _blocked(callee, inbound, f"the ingress traffic from {caller.name} to {callee.name}", victim=caller)
+        yield _blocked(
+            callee, inbound, f"the ingress traffic from {caller.name} to {callee.name}", blocked=blocked, victim=caller
+        )
     elif outbound and not any(_admits(rule.to, caller, callee, cluster) for rule in egress_rules):
-        yield _blocked(caller, outbound, f"the egress traffic from {caller.name} to {callee.name}", victim=caller)
+        yield _blocked(
+            caller, outbound, f"the egress traffic from {caller.name} to {callee.name}", blocked=blocked, victim=caller
+        )
 
 
 def _isolated(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iterator[DetectedDefect]:
@@ -81,7 +92,14 @@ def _isolated(app: App, policies: list[NetworkPolicy], cluster: Cluster) -> Iter
     is_targeted = any(str(policy.spec.pod_selector) for policy in policies)
     if is_targeted or app.service in cluster.alerting:
         certainty = CERTAIN if app.service in cluster.needed else POSSIBLE
-        yield _blocked(app, policies, f"all ingress traffic to {app.name}", victim=app, certainty=certainty)
+        yield _blocked(
+            app,
+            policies,
+            f"all ingress traffic to {app.name}",
+            blocked=f"all traffic to {app.name}",
+            victim=app,
+            certainty=certainty,
+        )
 
 
 def _allows_dns(rule: PolicyRule, caller: App, cluster: Cluster) -> bool:
@@ -126,8 +144,9 @@ def _is_inside(peer: Peer, policy_namespace: str, other: str, cluster: Cluster) 
 
 
 def _blocked(
-    app: App, policies: list[NetworkPolicy], traffic: str, *, victim: App, certainty: float = CERTAIN
+    app: App, policies: list[NetworkPolicy], traffic: str, *, blocked: str, victim: App, certainty: float = CERTAIN
 ) -> DetectedDefect:
+    """Return the defect of the latest policy. `traffic` completes its description, and `blocked` its title."""
     policy = max(policies, key=lambda each: each.written)
     fix = (
         f"Add a rule for this traffic to the network policy {policy.name}, or delete the policy if it is not intended."
@@ -135,6 +154,7 @@ def _blocked(
     return DetectedDefect(
         app=app,
         fault="routing_misconfiguration",
+        title=f"a network policy blocks {blocked}",
         what=f"NetworkPolicy {policy.name} blocks {traffic}.",
         fix=fix,
         command=on(policy, "edit"),

@@ -42,12 +42,19 @@ def on_fargate(failing: FailingPods, cluster: Cluster) -> DetectedDefect:
         what = f"Fargate cannot start the pods of {app.name}: {quote_fully(message)}."
         fix = f"Change {app.name} so that Fargate supports it, or run it on EC2." if "not supported" in message else fix
         return of_pods(
-            failing, fault="unschedulable", what=what, fix=fix, command=command, aspect=lambda pods: pods.spec
+            failing,
+            fault="unschedulable",
+            title=f"Fargate cannot start the pods of {app.name}",
+            what=what,
+            fix=fix,
+            command=command,
+            aspect=lambda pods: pods.spec,
         )
     what = f"A pod of {app.name} has been waiting for Fargate for {duration(waited.total_seconds())}."
     return of_pods(
         failing,
         fault="unschedulable",
+        title=f"a pod of {app.name} is waiting for Fargate",
         what=what,
         fix=fix,
         command=command,
@@ -64,10 +71,21 @@ def overdue(defect: DetectedDefect, failing: FailingPods, cluster: Cluster) -> D
     what = f"{what} {reported_on(node, cluster) if node else _failed_launch(cluster)}".strip()
     fix = "Find out why the new node does not become usable."
     command = on(node or failing.pod, "describe")
-    return replace(defect, what=what, fix=fix, command=command, aspect=None, needs_node=True)
+    return replace(
+        defect,
+        title=f"{failing.app.name} has waited too long for a new node",
+        pod_values=(),
+        what=what,
+        fix=fix,
+        command=command,
+        aspect=None,
+        needs_node=True,
+    )
 
 
-def with_refusal(defect: DetectedDefect, failing: FailingPods, cluster: Cluster) -> DetectedDefect | None:
+def with_refusal(
+    defect: DetectedDefect, failing: FailingPods, cluster: Cluster, *, is_about_volume: bool
+) -> DetectedDefect | None:
     """Add the node autoscaler's reason for not adding a node. Return None if it has not refused."""
     latest = next((each for each in cluster.events(failing.pod) if each.reason in SCALING_UP or _refuses(each)), None)
     if latest is None or latest.reason in SCALING_UP:
@@ -82,15 +100,20 @@ def with_refusal(defect: DetectedDefect, failing: FailingPods, cluster: Cluster)
         fix = f"Make the requirements of {failing.app.name} match a {pool_kind}, or add a {pool_kind} that meets them."
         return replace(defect, what=f"{defect.what} {refusal}", fix=fix, command=command)
     # The pod would fit on a new node, so what excludes the existing nodes is not the defect, unless it is a volume.
-    opening = defect.what if "volume" in defect.what else f"The pods of {failing.app.name} are waiting for a new node."
+    if not is_about_volume:
+        defect = replace(defect, what=f"The pods of {failing.app.name} are waiting for a new node.", pod_values=())
+    opening = defect.what
+    title = f"{autoscaler} cannot add a node for {failing.app.name}"
     fix = f"Correct the problem that keeps {autoscaler} from launching nodes."
     if _AT_LIMIT.search(message):
         pool_name = _POOL.search(message)
         pool = f"NodePool {pool_name[1]}" if pool_name else f"the {pool_kind}"
         opening = f"{opening.removesuffix('.')}, but {pool} has reached its limit."
+        title = f"{failing.app.name} needs a node, but the {pool_kind} is at its limit"
         fix = f"Raise the limit of {pool}, or free capacity on its nodes."
     return replace(
         defect,
+        title=title,
         what=f"{opening} {refusal}",
         fix=fix,
         command=command,

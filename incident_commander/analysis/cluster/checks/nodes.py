@@ -61,10 +61,11 @@ def _with_shared_subnets(defects: list[DetectedDefect], cluster: Cluster) -> lis
     where = f" in {listed(zones)}" if zones else ""
 
     def as_shared(defect: DetectedDefect) -> DetectedDefect:
-        quotation = defect.what.partition(": ")[2]
+        quotation = quote(_sandbox_error(defect.explains[0]))
         return replace(
             defect,
-            what=f"{len(nodes)} nodes{where} cannot start pods, because they have no free IP addresses: {quotation}",
+            title=f"{len(nodes)} nodes have no free IP addresses for pods",
+            what=f"{len(nodes)} nodes{where} cannot start pods, because they have no free IP addresses: {quotation}.",
             name=zones[0] if len(zones) == 1 else "pod-network",
             fix=f"Add IP addresses to the subnets or pod ranges of the nodes{where}.",
             command=kubectl("", "get", "nodes", "-L", ZONE),
@@ -82,11 +83,12 @@ def _by_condition(node: Node, problem: Condition, failing_pods: list[FailingPods
         for app, pod in cluster.placed.get(node.name, ())
         if pod.status.reason == "Evicted" or (is_down and pod.status.phase not in ("Succeeded", "Failed"))
     ]
-    what, fix = _described(node, problem)
+    title, what, fix = _described(node, problem)
     what = f"{what} {reported_on(node, cluster)}".strip()
     return DetectedDefect(
         app=None,
         fault="node_failure",
+        title=title,
         what=what,
         fix=fix,
         command=on(node, "drain", "--ignore-daemonsets") if is_down else on(node, "describe"),
@@ -107,30 +109,36 @@ def _certainty(node: Node, affected: list[App], cluster: Cluster) -> float:
     return LATENT if is_expected else POSSIBLE
 
 
-def _described(node: Node, problem: Condition) -> tuple[str, str]:
+def _described(node: Node, problem: Condition) -> tuple[str, str, str]:
+    """Return the title, the description and the fix for a node's condition."""
     name = node.name
     message = quote(problem.message or problem.reason)
     if resource := _PRESSURES.get(problem.type):
         return (
+            f"node {name} is low on {resource}",
             f"Node {name} is low on {resource} ({problem.type}), so it evicts pods and accepts no new ones.",
             f"Find out what is using the {resource} on {name} and reduce that usage, or replace the node.",
         )
     if problem.status == "Unknown":
         return (
+            f"node {name} has stopped responding",
             f"Node {name} is not ready, because its kubelet has stopped posting the node's status.",
             f"Restart the kubelet on {name}, or drain the node and replace it.",
         )
     if _RUNTIME.search(problem.message):
         return (
+            f"the container runtime of node {name} is not working",
             f"Node {name} is not ready, because its container runtime is not working: {message}.",
             f"Restart the container runtime (usually containerd) on {name}, or drain the node and replace it.",
         )
     if problem.type == "NetworkUnavailable" or _NETWORK.search(problem.message):
         return (
+            f"the network plugin of node {name} is not working",
             f"The network plugin (CNI) of node {name} is not working: {message}.",
             f"Check the pod of the network plugin on {name}, or drain the node and replace it.",
         )
     return (
+        f"node {name} is not ready",
         f"Node {name} is not ready: {message}.",
         f"Read the kubelet's log on {name}, or drain the node and replace it.",
     )
@@ -144,16 +152,19 @@ def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: Cluster) 
     for failing in failing_pods:
         if not failing.is_creating or cluster.now - failing.since < _SANDBOX_GRACE_PERIOD:
             continue
-        message = failing.warning("FailedCreatePodSandBox", "NetworkNotReady")
+        message = _sandbox_error(failing)
         fault: FaultKind = "node_failure"
         if _NO_ADDRESS.search(message):
             fault = "network_fault"
+            title = f"node {name} has no free IP addresses for pods"
             reason = "its network plugin has no free IP address"
             fix = f"Add IP addresses to the subnet or pod range of {name}, and keep new pods off the node until then."
         elif _RUNTIME.search(message):
+            title = f"the container runtime of node {name} is not working"
             reason = "its container runtime is not working"
             fix = f"Restart the container runtime (usually containerd) on {name}, and keep new pods off it until then."
         elif _NETWORK.search(message):
+            title = f"the network plugin of node {name} is not working"
             reason = "its network plugin (CNI) is failing"
             fix = f"Check the pod of the network plugin on {name}, and keep new pods off the node until it works."
         else:
@@ -162,6 +173,7 @@ def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: Cluster) 
         yield DetectedDefect(
             app=None,
             fault=fault,
+            title=title,
             what=what,
             fix=fix,
             command=kubectl("", "cordon", name),
@@ -171,3 +183,7 @@ def _by_sandboxes(name: str, failing_pods: list[FailingPods], cluster: Cluster) 
             explains=(failing,),
             about=cluster.find(Node, "", name),
         )
+
+
+def _sandbox_error(failing: FailingPods) -> str:
+    return failing.warning("FailedCreatePodSandBox", "NetworkNotReady")

@@ -60,9 +60,11 @@ def _operator_defect(report: Report, dependents: list[App], operators: Operators
     has_alert = (app.service if app else ServiceName(name)) in alerting
     is_release = app is not None and isinstance(app.owner, Managed) and key_of(app.owner) == key_of(about)
     fault = fault_of(" ".join(origin.messages)) or ("bad_deploy" if is_release else "bad_config")
+    owner = app.name if app else name  # the name of the failing object itself is often generated
     return DetectedDefect(
         app=app,
         fault=fault,
+        title=f"the {origin.about.kind} for {owner} reports a failure",
         what=_text(reports),
         fix=_fix(origin.about),
         command=on(origin.about, "describe"),
@@ -95,7 +97,14 @@ def _attributed_to_api(defect: DetectedDefect, app: App, api: Custom, cluster: C
     """Move an autoscaler's defect to the workload that serves its failing metrics API."""
     services = (cluster.find(Service, reference.namespace, reference.name) for reference in api.references)
     servers = (server for service in services if service for server in cluster.behind(service))
-    return replace(defect, app=next(servers, app), victims=(app.service,), shared=f"API {api.name}", is_symptom=True)
+    return replace(
+        defect,
+        app=next(servers, app),
+        title=f"a failing metrics API keeps {app.name} from scaling",
+        victims=(app.service,),
+        shared=f"API {api.name}",
+        is_symptom=True,
+    )
 
 
 def _caused_by(defect: DetectedDefect, reports: list[Report], *, has_alert: bool) -> DetectedDefect:

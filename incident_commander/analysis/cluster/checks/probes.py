@@ -11,10 +11,10 @@ from ....domain.texts.wording import listed
 from ...defects.detected import CERTAIN, LATENT, POSSIBLE, PROBABLE, PROVEN, DetectedDefect, anything, of_pods
 from ..apps import App
 from ..contrast import healthy_pods, twins_of, was_ready
-from ..errors import fault_of, with_cause
+from ..errors import fault_of, title_with_error, with_cause
 from ..failing_pods import FailingPods, keeps_ending
 from ..kubectl import change, on, patch_container
-from ..output import is_error, last_words, quote, quote_fully, recent_output
+from ..output import is_error, kind_of, last_words, quote, quote_fully, recent_output
 from ..ports import number_of, served_by
 from ..view import Cluster
 
@@ -35,8 +35,9 @@ _SUGGESTED_STARTUP_FACTOR = 4
 _SUGGESTED_TIMEOUT_FACTOR = 5
 """By how much a fix multiplies a probe's timeout. It turns the default of 1 second into 5."""
 _STATUS = re.compile(r"statuscode: (\d{3})")
-_NO_CONNECTION = re.compile(r"connection refused|failed to connect|dial tcp|strconv|port .*not found")
-_TIMED_OUT = re.compile(r"Client\.Timeout|deadline exceeded|timed? ?out")
+_WRONG_PROTOCOL = "uses the wrong protocol"
+_WHILE_CONNECTING = re.compile(r"failed to connect|dial tcp|strconv|port .*not found")
+"""Matches the kubelet's words for the steps of a probe that come before its request."""
 _OTHER_PROTOCOL = re.compile(r"malformed HTTP|transport connection broken|: EOF$|HTTP/2|connection reset")
 
 
@@ -59,9 +60,12 @@ class _Failure:
     works_in_image: bool
 
     def defect(
-        self, how: str, fix: str, fields: Mapping[str, object] | None = None, *, certainty: float = PROVEN
+        self, how: str, fix: str, fields: Mapping[str, object] | None = None, *, problem: str, certainty: float = PROVEN
     ) -> DetectedDefect:
-        """Return the defect of this probe, with a command that sets the probe's `fields` if they are given."""
+        """Return the defect of this probe, with a command that sets the probe's `fields` if they are given.
+
+        `how` completes the description of the defect, and `problem` completes its title.
+        """
         app = self.failing.app
         effect = "the pod receives no requests" if self.name == "readiness" else "the container is restarted"
         where = f"the container {self.container.name} of " if app.is_injected(self.container) else ""
@@ -70,10 +74,13 @@ class _Failure:
         return of_pods(
             self.failing,
             fault="probe_failure",
+            title=f"the {self.name} probe of {app.name} {problem}",
             what=what,
             fix=fix,
             command=command,
             aspect=_probes,
+            pod_values=("probes",),
+            containers=(self.container.name,),
             certainty=certainty,
         )
 
@@ -83,6 +90,11 @@ class _Failure:
         if self.probe.http_get:
             return "httpGet"
         return "grpc" if self.probe.grpc else "tcpSocket"
+
+    @property
+    def cannot_connect(self) -> bool:
+        """Whether the probe fails before it has a connection to the container."""
+        return kind_of(self.message) == "refused" or _WHILE_CONNECTING.search(self.message) is not None
 
     @property
     def logs_command(self) -> str:
@@ -164,14 +176,14 @@ def _fails(name: str, status: ContainerStatus, event: Event | None, now: datetim
 def _port(failure: _Failure) -> DetectedDefect | None:
     target = failure.probe.target
     served = served_by(failure.failing.pod)
-    if target is None or not served or (failure.message and not _NO_CONNECTION.search(failure.message)):
+    if target is None or not served or (failure.message and not failure.cannot_connect):
         return None
     if number_of(target.port, failure.failing.pod) in served:
         return None
     ports = [each.container_port for each in failure.container.ports] or sorted(served)
     how = f"checks port {target.port}, but its container serves port {listed([str(each) for each in ports])}"
     fix = f"Point the {failure.name} probe of {failure.failing.app.name} at port {ports[0]}."
-    return failure.defect(how, fix, {failure.handler: {"port": ports[0]}})
+    return failure.defect(how, fix, {failure.handler: {"port": ports[0]}}, problem="checks the wrong port")
 
 
 def _protocol(failure: _Failure) -> DetectedDefect | None:
@@ -181,13 +193,13 @@ def _protocol(failure: _Failure) -> DetectedDefect | None:
     fix = f"Make the {failure.name} probe of {failure.failing.app.name} use the protocol that the port speaks."
     if "HTTP response to HTTPS client" in failure.message:
         how = f"uses the protocol HTTPS, but port {target.port} speaks plain HTTP"
-        return failure.defect(how, fix, {"httpGet": {"scheme": "HTTP"}})
+        return failure.defect(how, fix, {"httpGet": {"scheme": "HTTP"}}, problem=_WRONG_PROTOCOL)
     if failure.probe.http_get:
         return _http_on_other_protocol(failure, port=target.port, scheme=target.scheme, fix=fix)
     is_http_port = any(probe.http_get for probe in _probes_on(target.port, failure.container))
     if failure.probe.grpc and ("not implement" in failure.message or (failure.message and is_http_port)):
         how = f"uses the gRPC health protocol, which the server on port {target.port} does not speak"
-        return failure.defect(how, fix, _as_tcp(failure, target.port))
+        return failure.defect(how, fix, _as_tcp(failure, target.port), problem=_WRONG_PROTOCOL)
     return None
 
 
@@ -198,17 +210,17 @@ def _http_on_other_protocol(failure: _Failure, *, port: int | str, scheme: str, 
     is_other_protocol = _OTHER_PROTOCOL.search(message)
     if is_other_protocol and any(probe.grpc for probe in probes):
         how = f"sends an HTTP request, but port {port} speaks gRPC"
-        return failure.defect(how, fix, {"httpGet": None, "grpc": {"port": port}})
+        return failure.defect(how, fix, {"httpGet": None, "grpc": {"port": port}}, problem=_WRONG_PROTOCOL)
     if "malformed HTTP" in message:
         how = f"sends an HTTP request, but port {port} speaks another protocol"
-        return failure.defect(how, fix, _as_tcp(failure, port))
+        return failure.defect(how, fix, _as_tcp(failure, port), problem=_WRONG_PROTOCOL)
     port_names = {each.name for each in failure.container.ports if port in (each.name, each.container_port)}
     if scheme == "HTTP" and "https" in port_names and "statuscode: 400" in message:
         how = f"uses the protocol HTTP, but port {port} speaks HTTPS"
-        return failure.defect(how, fix, {"httpGet": {"scheme": "HTTPS"}})
+        return failure.defect(how, fix, {"httpGet": {"scheme": "HTTPS"}}, problem=_WRONG_PROTOCOL)
     if is_other_protocol and any(probe.tcp_socket for probe in probes):
         how = f"sends an HTTP request, but port {port} closes the connection without an HTTP response"
-        return failure.defect(how, fix, _as_tcp(failure, port), certainty=CERTAIN)
+        return failure.defect(how, fix, _as_tcp(failure, port), certainty=CERTAIN, problem=_WRONG_PROTOCOL)
     return None
 
 
@@ -227,14 +239,16 @@ def _path(failure: _Failure) -> DetectedDefect | None:
     name = failure.failing.app.name
     if request is None and failure.probe.target is None and re.search(r"not found|no such file", failure.message):
         fix = f"Correct the command of the {failure.name} probe of {name}."
-        return failure.defect(f"runs a command that fails ({quote(failure.message)})", fix)
+        return failure.defect(
+            f"runs a command that fails ({quote(failure.message)})", fix, problem="runs a command that fails"
+        )
     if request is None or status is None or not status[1].startswith("4") or status[1] == "429":
         return None
     paths = [each.http_get.path for each in failure.container.probes.values() if each.http_get]
     other = next((each for each in paths if each != request.path), None)
     how = f"requests the path {request.path or '/'}, which returns HTTP status {status[1]}"
     fix = f"Point the {failure.name} probe of {name} at a path that exists and needs no authentication."
-    return failure.defect(how, fix, {"httpGet": {"path": other}} if other else None)
+    return failure.defect(how, fix, {"httpGet": {"path": other}} if other else None, problem="requests the wrong path")
 
 
 def _by_symptom(failure: _Failure, cluster: Cluster) -> DetectedDefect | None:
@@ -257,12 +271,18 @@ def _by_symptom(failure: _Failure, cluster: Cluster) -> DetectedDefect | None:
 def _excessive_delay(failure: _Failure) -> DetectedDefect:
     how = f"has an initial delay of {failure.probe.initial_delay_seconds} seconds, which has not passed yet"
     fix = f"Shorten initialDelaySeconds in the readiness probe of {failure.failing.app.name}."
-    return failure.defect(how, fix, {"initialDelaySeconds": _SUGGESTED_READINESS_DELAY_SECONDS}, certainty=CERTAIN)
+    return failure.defect(
+        how,
+        fix,
+        {"initialDelaySeconds": _SUGGESTED_READINESS_DELAY_SECONDS},
+        certainty=CERTAIN,
+        problem="starts too late",
+    )
 
 
 def _too_early(failure: _Failure) -> DetectedDefect | None:
     """Report a probe that restarts the container before its server has opened its port."""
-    if failure.name == "readiness" or failure.works_in_image or not _NO_CONNECTION.search(failure.message):
+    if failure.name == "readiness" or failure.works_in_image or not failure.cannot_connect:
         return None
     probe = failure.probe
     allowed_seconds = probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold
@@ -273,31 +293,41 @@ def _too_early(failure: _Failure) -> DetectedDefect | None:
     )
     fix = f"Give {failure.failing.app.name} more time to start, with a startup probe or a longer initial delay."
     delay_seconds = max(_MIN_SUGGESTED_STARTUP_SECONDS, _SUGGESTED_STARTUP_FACTOR * allowed_seconds)
-    return failure.defect(how, fix, {"initialDelaySeconds": delay_seconds}, certainty=CERTAIN)
+    return failure.defect(
+        how, fix, {"initialDelaySeconds": delay_seconds}, certainty=CERTAIN, problem="gives up too early"
+    )
 
 
 def _too_slow(failure: _Failure) -> DetectedDefect | None:
-    if not _TIMED_OUT.search(failure.message) or _NO_CONNECTION.search(failure.message):
+    if kind_of(failure.message) != "timed_out" or failure.cannot_connect:
         return None
     timeout_seconds = failure.probe.timeout_seconds
     how = f"gets no response within its timeout of {timeout_seconds} s"
     fix = f"Find out why {failure.failing.app.name} is slow, or raise timeoutSeconds in its {failure.name} probe."
-    return failure.defect(how, fix, {"timeoutSeconds": _SUGGESTED_TIMEOUT_FACTOR * timeout_seconds}, certainty=PROBABLE)
+    return failure.defect(
+        how,
+        fix,
+        {"timeoutSeconds": _SUGGESTED_TIMEOUT_FACTOR * timeout_seconds},
+        certainty=PROBABLE,
+        problem="times out",
+    )
 
 
 def _unhealthy(failure: _Failure, uptime: timedelta, *, has_errors: bool) -> DetectedDefect:
     app = failure.failing.app
-    may_be_starting = _NO_CONNECTION.search(failure.message) and uptime < _SLOW_START and not has_errors
+    may_be_starting = failure.cannot_connect and uptime < _SLOW_START and not has_errors
     certainty = PROBABLE
     if may_be_starting:
         certainty = LATENT if app.ready_pods else POSSIBLE
     fix = f"Read the logs of {app.name} to find out why it is unhealthy."
-    defect = failure.defect(f"fails with {quote(failure.message)}", fix, certainty=certainty)
+    defect = failure.defect(f"fails with {quote(failure.message)}", fix, certainty=certainty, problem="fails")
     return replace(defect, command=failure.logs_command)
 
 
 def _with_last_error(defect: DetectedDefect, failure: _Failure, line: str, cluster: Cluster) -> DetectedDefect:
     defect = replace(defect, what=f"{defect.what.removesuffix('.')}; its last error was {quote_fully(line)}.")
+    if fault_of(line):
+        defect = replace(defect, title=title_with_error(f"{failure.failing.app.name} is unhealthy", line))
     defect = with_cause(defect, failure.failing, failure.container, line, cluster)
     fault = fault_of(line) or ("dependency_failure" if defect.unreachable else None)
     if not fault:

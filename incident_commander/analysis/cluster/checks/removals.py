@@ -61,6 +61,7 @@ def _drain(node: Node, cluster: Cluster) -> Iterator[DetectedDefect]:
         yield DetectedDefect(
             app=app,
             fault="bad_config",
+            title=f"{app.name} blocks the drain of node {node.name}",
             what=f"Node {node.name} cannot be drained, because {reason}.",
             fix=fix,
             command=on(about, "describe"),
@@ -145,6 +146,7 @@ def _deletion(deleted: Object, began: datetime, cluster: Cluster) -> DetectedDef
     return DetectedDefect(
         app=None,
         fault="bad_config",
+        title=f"the deletion of the {deleted.kind} {name} is stuck",
         what=what,
         fix=fix,
         command=on(deleted, "describe"),

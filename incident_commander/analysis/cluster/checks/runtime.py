@@ -47,7 +47,7 @@ def _architecture(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDe
         return
     for container, status in failing.containers:
         if keeps_ending(status, cluster.now) and (error := _format_error(failing, container, status, cluster)):
-            yield _wrong_architecture(failing, container.image, architecture, error, cluster)
+            yield _wrong_architecture(failing, container, architecture, error, cluster)
 
 
 def _format_error(failing: FailingPods, container: Container, status: ContainerStatus, cluster: Cluster) -> str:
@@ -59,9 +59,10 @@ def _format_error(failing: FailingPods, container: Container, status: ContainerS
 
 
 def _wrong_architecture(
-    failing: FailingPods, image: str, architecture: str, error: str, cluster: Cluster
+    failing: FailingPods, container: Container, architecture: str, error: str, cluster: Cluster
 ) -> DetectedDefect:
     app = failing.app
+    image = container.image
     healthy = (pod for pod in healthy_pods(app, cluster) if any(each.image == image for each in pod.spec.every))
     supported = sorted({label_of(pod, ARCHITECTURE, cluster) for pod in healthy} - {architecture, ""})
     what = f"The image {image} of {app.name} does not run on the architecture {architecture}: {quote(error)}."
@@ -72,7 +73,17 @@ def _wrong_architecture(
     else:
         fix = f"Build the image for {architecture}. If it starts a script, check the script's #! line."
         command = on(failing.pod, "describe")
-    return of_pods(failing, fault="bad_config", what=what, fix=fix, command=command, aspect=anything)
+    return of_pods(
+        failing,
+        fault="bad_config",
+        title=f"the image of {app.name} does not run on {architecture} nodes",
+        pod_values=("image",),
+        containers=(container.name,),
+        what=what,
+        fix=fix,
+        command=command,
+        aspect=anything,
+    )
 
 
 def _configuration(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
@@ -85,9 +96,18 @@ def _configuration(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedD
         if missing := MISSING_SOURCE.search(message):
             yield _missing(failing, missing, cluster)
             continue
-        what = f"{failing.title(container)} cannot be started: {quote(_RUNTIME_PREAMBLE.sub('', message))}."
+        what = f"{failing.subject(container)} cannot be started: {quote(_RUNTIME_PREAMBLE.sub('', message))}."
         fix = f"Correct the {_setting_at_fault(message)} of this container in {app.name}."
-        yield of_pods(failing, fault="bad_config", what=what, fix=fix, command=change(app, "edit"), aspect=anything)
+        yield of_pods(
+            failing,
+            fault="bad_config",
+            title=f"{app.name} cannot start because of its container's {_setting_at_fault(message)}",
+            containers=(container.name,),
+            what=what,
+            fix=fix,
+            command=change(app, "edit"),
+            aspect=anything,
+        )
 
 
 def _setting_at_fault(error: str) -> str:
@@ -112,7 +132,16 @@ def _missing(failing: FailingPods, error: re.Match[str], cluster: Cluster) -> De
     key = error["key"] or error["item"]
     reason, fix, command = _missing_key(failing, kind, name, key) if key else _missing_object(failing, kind, name)
     what = f"{app.name} cannot start, because {reason}"
-    defect = of_pods(failing, fault="bad_config", what=f"{what}.", fix=fix, command=command, aspect=anything)
+    missing = f"a key of its {kind}" if key else f"the {kind} {name}"
+    defect = of_pods(
+        failing,
+        fault="bad_config",
+        title=f"{app.name} cannot start because {missing} is missing",
+        what=f"{what}.",
+        fix=fix,
+        command=command,
+        aspect=anything,
+    )
     if name:
         defect = replace(defect, shared=f"{kind} {app.namespace}/{name}", lacks=((kind, app.namespace, name),))
     if not key and (full := full_quota(cluster, app.namespace, f"{kind.lower()}s")):
@@ -121,7 +150,13 @@ def _missing(failing: FailingPods, error: re.Match[str], cluster: Cluster) -> De
         )
         what += f", and it cannot be created: {usage(*full)}."
         return replace(
-            defect, fault="quota_exhaustion", what=what, fix=fix, command=on(full.quota, "edit"), about=full.quota
+            defect,
+            fault="quota_exhaustion",
+            title=f"a quota blocks the {kind} that {app.name} needs",
+            what=what,
+            fix=fix,
+            command=on(full.quota, "edit"),
+            about=full.quota,
         )
     return defect
 
@@ -150,21 +185,31 @@ def _port_conflict(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedD
     for container, status in failing.containers:
         if not keeps_ending(status, cluster.now):
             continue
-        if conflict := _declared_conflict(container, failing.pod) or _logged_conflict(container, failing, cluster):
-            what = f"{failing.title(container)} crashes because of a port conflict: {conflict}."
-            fix = f"Give each container of {app.name} its own port, because containers in a pod share one network."
-            yield of_pods(failing, fault="bad_config", what=what, fix=fix, command=change(app, "edit"), aspect=anything)
+        rival, conflict = _declared_conflict(container, failing.pod)
+        if conflict := conflict or _logged_conflict(container, failing, cluster):
+            yield of_pods(
+                failing,
+                fault="bad_config",
+                title=f"{app.name} crashes because its port is already in use",
+                what=f"{failing.subject(container)} crashes because of a port conflict: {conflict}.",
+                fix=f"Give each container of {app.name} its own port, because containers in a pod share one network.",
+                command=change(app, "edit"),
+                aspect=anything,
+                containers=(container.name, rival) if rival else (container.name,),
+            )
 
 
-def _declared_conflict(container: Container, pod: Pod) -> str:
+def _declared_conflict(container: Container, pod: Pod) -> tuple[str, str]:
+    """Return the name of another container that declares the same port, and a clause that says so."""
     if container not in pod.spec.containers:
-        return ""
+        return "", ""
     ports = {(port.container_port, port.protocol) for port in container.ports}
     for other in pod.spec.containers:
         for port in other.ports:
             if other.name != container.name and (port.container_port, port.protocol) in ports:
-                return f"port {port.container_port} is already in use by container {other.name} of the same pod"
-    return ""
+                clause = f"port {port.container_port} is already in use by container {other.name} of the same pod"
+                return other.name, clause
+    return "", ""
 
 
 def _logged_conflict(container: Container, failing: FailingPods, cluster: Cluster) -> str:
@@ -198,6 +243,7 @@ def _evictions(cluster: Cluster) -> Iterator[DetectedDefect]:
         yield DetectedDefect(
             app=app,
             fault="disk_full",
+            title=f"{app.name} is evicted for using too much local disk space",
             what=what,
             fix=fix,
             command=change(app, "edit"),

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 from ....domain.cluster import DaemonSet, Node, Template, quantity, quantity_text
 from ....domain.texts.wording import counted, listed
-from ...defects.detected import LATENT, Aspect, DetectedDefect, of_pods
+from ...defects.detected import LATENT, Aspect, DetectedDefect, PodValue, of_pods
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_pods
@@ -20,6 +20,8 @@ from ..view import Cluster
 from .new_nodes import MAX_NEW_NODE_TIME, SCALING_UP, on_fargate, overdue, with_refusal
 
 _INSUFFICIENT = re.compile(r"Insufficient ([\w./-]*\w)")
+_RESOURCE_NAMES = {"cpu": "CPU", "memory": "memory", "ephemeral-storage": "disk space", "nvidia.com/gpu": "GPUs"}
+_REQUESTS: dict[str, tuple[PodValue, ...]] = {"cpu": ("CPU request",), "memory": ("memory request",)}
 _MAX_NAMED_NODES = 3
 """The maximum number of nodes in a description or a command, which keeps both short."""
 _MAX_NAMED_LABELS = 3
@@ -46,7 +48,8 @@ def _rejected(failing: FailingPods, message: str, placement: Placement) -> Detec
     cluster, pod = placement.cluster, failing.pod
     obstacle = None if pod.spec.scheduling_gates else placement.obstacle(pod)
     defect = _by_obstacle(failing, obstacle, placement) if obstacle else _as_reported(failing, message)
-    refusal = with_refusal(defect, failing, cluster)
+    is_about_volume = defect.fault == "volume_failure" or bool(obstacle and obstacle.volume)
+    refusal = with_refusal(defect, failing, cluster, is_about_volume=is_about_volume)
     waited = cluster.now - failing.since
     if not refusal and any(event.reason in SCALING_UP for event in cluster.events(pod)):
         may_resolve = waited < MAX_NEW_NODE_TIME
@@ -95,38 +98,69 @@ def _explained(failing: FailingPods, obstacle: Obstacle, placement: Placement) -
         case "volume":
             reason = f"no available node matches the node affinity of their volume {subject}"
             fix = f"Add a node where the volume of {app.name} can be attached."
-            defect = _defect(failing, reason, fix, kubectl("", "get", "nodes", "--show-labels"))
+            defect = _defect(
+                failing,
+                reason,
+                fix,
+                kubectl("", "get", "nodes", "--show-labels"),
+                because="no node can attach its volume",
+            )
             return replace(defect, fault="volume_failure")
         case "taint":
             return _tainted(failing, nodes, placement.cluster)
         case "failed":
             reason = f"every node that could run them has failed: {_named(nodes)}"
             return _defect(
-                failing, reason, f"Repair or replace {_named(nodes)}.", on(nodes[0], "describe"), aspect=None
+                failing,
+                reason,
+                f"Repair or replace {_named(nodes)}.",
+                on(nodes[0], "describe"),
+                because="its nodes have failed",
+                aspect=None,
             )
         case "cordon":
             reason = f"every node that could run them is cordoned: {_named(nodes)}"
             fix = "Uncordon each node once its maintenance is finished, or add a node."
             command = kubectl("", "uncordon", *(node.name for node in nodes[:_MAX_NAMED_NODES]))
-            defect = _defect(failing, reason, fix, command, aspect=None)
+            defect = _defect(failing, reason, fix, command, aspect=None, because="its nodes are cordoned")
             return replace(defect, shared="cordon", about=nodes[0], made_at=_last_cordoned(nodes, placement.cluster))
         case "port":
             fix = f"Remove the hostPort from {app.name}, choose another port, or add a node."
-            return _defect(failing, f"their host port {subject} is in use on every available node", fix, edit)
+            return _defect(
+                failing,
+                f"their host port {subject} is in use on every available node",
+                fix,
+                edit,
+                because="its host port is in use",
+            )
         case "resource":
             return _too_large(failing, subject, nodes, placement)
         case "anti-affinity":
             reason = f"their pod anti-affinity rules out every available node: they must not have the same {subject}"
             fix = f"Make the anti-affinity of {app.name} preferred instead of required, or add a node."
-            return _defect(failing, reason, fix, patch_pods(app, {"affinity": {"podAntiAffinity": None}}))
+            return _defect(
+                failing,
+                reason,
+                fix,
+                patch_pods(app, {"affinity": {"podAntiAffinity": None}}),
+                because="of its pod anti-affinity",
+                pod_values=("affinity",),
+            )
         case "pod affinity":
             reason = f"no available node satisfies their pod affinity: they must have the same {subject}"
             fix = f"Start the pods that {app.name} must run next to, or correct its pod affinity."
-            return _defect(failing, reason, fix, patch_pods(app, {"affinity": {"podAffinity": None}}))
+            return _defect(
+                failing,
+                reason,
+                fix,
+                patch_pods(app, {"affinity": {"podAffinity": None}}),
+                because="of its pod affinity",
+                pod_values=("affinity",),
+            )
         case _:
             reason = f"every available node would violate their topology spread constraint on {subject}"
             fix = f"Set whenUnsatisfiable to ScheduleAnyway in {app.name}, or add a node where the spread needs one."
-            return _defect(failing, reason, fix, edit)
+            return _defect(failing, reason, fix, edit, because="of its topology spread constraint")
 
 
 def _unmatched_selector(failing: FailingPods, label: str, nodes: Sequence[Node], cluster: Cluster) -> DetectedDefect:
@@ -137,11 +171,17 @@ def _unmatched_selector(failing: FailingPods, label: str, nodes: Sequence[Node],
     if values:
         labels = [f"{key}={value}" for value in values[:_MAX_NAMED_LABELS]]
         reason += f" (the nodes have {listed(labels)})"
-    if (is_of_platform(key) and not values) or _is_intended(failing, cluster):
+    needs_node = (is_of_platform(key) and not values) or _is_intended(failing, cluster)
+    if needs_node:
         fix = f"Add a node with the label {label}, or correct the node selector of {app.name} if it is wrong."
-        return replace(_defect(failing, reason, fix, kubectl("", "get", "nodes", "-L", key)), needs_node=True)
-    fix = f"Correct or remove the node selector of {app.name}, or give a node the label {label}."
-    return _defect(failing, reason, fix, patch_pods(app, {"nodeSelector": {key: None}}))
+        command = kubectl("", "get", "nodes", "-L", key)
+    else:
+        fix = f"Correct or remove the node selector of {app.name}, or give a node the label {label}."
+        command = patch_pods(app, {"nodeSelector": {key: None}})
+    defect = _defect(
+        failing, reason, fix, command, because="no node matches its node selector", pod_values=("node selector",)
+    )
+    return replace(defect, needs_node=needs_node)
 
 
 def _unmatched_affinity(failing: FailingPods, affinity: str, cluster: Cluster) -> DetectedDefect:
@@ -152,7 +192,14 @@ def _unmatched_affinity(failing: FailingPods, affinity: str, cluster: Cluster) -
     else:
         fix = f"Correct or remove the node affinity of {app.name}, or give a node the labels that it requires."
         command = patch_pods(app, {"affinity": {"nodeAffinity": None}})
-    return _defect(failing, f"no available node matches their required node affinity {affinity}", fix, command)
+    return _defect(
+        failing,
+        f"no available node matches their required node affinity {affinity}",
+        fix,
+        command,
+        because="no node matches its node affinity",
+        pod_values=("affinity",),
+    )
 
 
 def _last_cordoned(nodes: Sequence[Node], cluster: Cluster) -> datetime | None:
@@ -184,12 +231,15 @@ def _tainted(failing: FailingPods, nodes: Sequence[Node], cluster: Cluster) -> D
     tainted = [node for node in nodes if name in map(str, node.spec.taints)]
     reason = f"they do not tolerate the taint {name} of {_named(tainted)}"
     command = on(tainted[0], "describe")
+    because = "it does not tolerate a taint"
     running = (pod for node in tainted for _, pod in cluster.placed.get(node.name, ()))
     is_used = any(each.key == taint.key for pod in running for each in pod.spec.tolerations)
     if taint.key == FARGATE_TAINT:
+        because = "no Fargate profile selects it"
         reason = "no Fargate profile selected them when they were created, and the cluster has only Fargate nodes"
         fix = f"Add a Fargate profile for the namespace and labels of {app.name}, and then recreate its pods."
     elif all(map(is_leaving, tainted)):
+        because = "its nodes are being removed"
         reason = f"every node that could run them is being removed: {_named(tainted)}"
         fix = "Add a node, or find out why the node autoscaler does not add one."
     elif taint.key.endswith(("not-ready", "unregistered", "uninitialized")):
@@ -201,14 +251,25 @@ def _tainted(failing: FailingPods, nodes: Sequence[Node], cluster: Cluster) -> D
     else:
         fix = f"Remove the taint {name} if it is not intended, or add a toleration for it to {app.name}."
         command = kubectl("", "taint", "nodes", *(node.name for node in tainted[:_MAX_NAMED_NODES]), f"{name}-")
-    return replace(_defect(failing, reason, fix, command), shared=f"taint {name}", needs_node=is_of_platform(taint.key))
+    return replace(
+        _defect(failing, reason, fix, command, because=because),
+        shared=f"taint {name}",
+        needs_node=is_of_platform(taint.key),
+    )
 
 
 def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], placement: Placement) -> DetectedDefect:
     app = failing.app
     if resource == "pods":
         reason = "every available node already runs its maximum number of pods"
-        defect = _defect(failing, reason, "Add a node, or use larger ones.", on(nodes[0], "describe"), aspect=None)
+        defect = _defect(
+            failing,
+            reason,
+            "Add a node, or use larger ones.",
+            on(nodes[0], "describe"),
+            aspect=None,
+            because="every node is full of pods",
+        )
         return replace(defect, shared="pods per node")
     request = requested(failing.pod.spec)[resource]
     free = max(0.0, *(placement.free(node, resource) for node in nodes))
@@ -217,7 +278,12 @@ def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], place
     if not largest and "/" in resource:
         fix = f"Add a node with such a device, or repair the device plugin that registers {resource}."
         defect = _defect(
-            failing, f"{request_text}, but no available node offers any", fix, on(nodes[0], "describe"), aspect=None
+            failing,
+            f"{request_text}, but no available node offers any",
+            fix,
+            on(nodes[0], "describe"),
+            because="no node offers its device",
+            aspect=None,
         )
         return replace(defect, needs_node=True, waits_for=_failing_device_plugin(nodes, placement.cluster))
     if request > largest:
@@ -225,12 +291,16 @@ def _too_large(failing: FailingPods, resource: str, nodes: Sequence[Node], place
             f"{request_text}, but the largest available node has only {quantity_text(resource, largest)} allocatable"
         )
         fix = f"Lower the {resource} request of {app.name}, or add a larger node."
-        return _defect(failing, reason, fix, change(app, "edit"))
+        return _short_of(failing, resource, reason, fix, change(app, "edit"))
     reason = f"{request_text}, but no available node has more than {quantity_text(resource, free)} left"
     fix = f"Add a node, or lower the {resource} requests of {app.name} or of other workloads."
-    return replace(
-        _defect(failing, reason, fix, on(nodes[0], "describe")), shared=f"room for {resource}", needs_node=True
-    )
+    defect = _short_of(failing, resource, reason, fix, on(nodes[0], "describe"))
+    return replace(defect, shared=f"room for {resource}", needs_node=True)
+
+
+def _short_of(failing: FailingPods, resource: str, reason: str, fix: str, command: str) -> DetectedDefect:
+    because = f"no node has enough {_RESOURCE_NAMES.get(resource, 'capacity')}"
+    return _defect(failing, reason, fix, command, because=because, pod_values=_REQUESTS.get(resource, ()))
 
 
 def _failing_device_plugin(nodes: Sequence[Node], cluster: Cluster) -> App | None:
@@ -248,14 +318,28 @@ def _as_reported(failing: FailingPods, message: str) -> DetectedDefect:
     describe = on(failing.pod, "describe")
     if gates := failing.pod.spec.scheduling_gates:
         fix = "Find out why the controller that owns the scheduling gate has not removed it."
-        return _defect(failing, f"they are blocked by the scheduling gate {gates[0].name}", fix, describe)
+        return _defect(
+            failing,
+            f"they are blocked by the scheduling gate {gates[0].name}",
+            fix,
+            describe,
+            because="of a scheduling gate",
+        )
     if (shortage := _INSUFFICIENT.search(message)) and (request := requested(failing.pod.spec).get(shortage[1])):
         request_text = amount(shortage[1], quantity_text(shortage[1], request))
         reason = f"they request {request_text}, but no available node has that much left"
         fix = f"Add a node, or lower the {shortage[1]} requests of {app.name} or of other workloads."
-        return replace(_defect(failing, reason, fix, describe), shared=f"room for {shortage[1]}", needs_node=True)
+        return replace(
+            _short_of(failing, shortage[1], reason, fix, describe), shared=f"room for {shortage[1]}", needs_node=True
+        )
     fix = f"Change the scheduling requirements of {app.name}, or add a node that meets them."
-    defect = _defect(failing, f"the scheduler rejects them: {quote_line(message)}", fix, describe)
+    defect = _defect(
+        failing,
+        f"the scheduler rejects them: {quote_line(message)}",
+        fix,
+        describe,
+        because="no node meets its requirements",
+    )
     return replace(defect, fault="volume_failure") if "volume" in message.lower() else defect
 
 
@@ -267,10 +351,27 @@ def _requirements(pods: Template) -> object:
 
 
 def _defect(
-    failing: FailingPods, reason: str, fix: str, command: str, *, aspect: Aspect | None = _requirements
+    failing: FailingPods,
+    reason: str,
+    fix: str,
+    command: str,
+    *,
+    because: str,
+    aspect: Aspect | None = _requirements,
+    pod_values: tuple[PodValue, ...] = (),
 ) -> DetectedDefect:
+    """Return the defect of pods without a node. `reason` completes its description, and `because` its title."""
     what = f"The pods of {failing.app.name} cannot be scheduled, because {reason}."
-    return of_pods(failing, fault="unschedulable", what=what, fix=fix, command=command, aspect=aspect)
+    return of_pods(
+        failing,
+        fault="unschedulable",
+        title=f"{failing.app.name} cannot be scheduled because {because}",
+        pod_values=pod_values,
+        what=what,
+        fix=fix,
+        command=command,
+        aspect=aspect,
+    )
 
 
 def _named(nodes: Sequence[Node]) -> str:

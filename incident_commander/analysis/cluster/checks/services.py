@@ -13,6 +13,7 @@ from ..apps import App
 from ..failing_pods import SETTLED
 from ..kubectl import change, kubectl, on, patch
 from ..names import Names
+from ..output import kind_of
 from ..quotas import full_quota, usage
 from ..view import Cluster
 from .service_ports import PortMismatch, port_mismatch, target_number
@@ -50,7 +51,7 @@ def broken_service(cluster: Cluster) -> Iterator[DetectedDefect]:
 
 
 def misrouted(
-    app: App | None, about: Service, *, what: str, fix: str, command: str, certainty: float
+    app: App | None, about: Service, *, title: str, what: str, fix: str, command: str, certainty: float
 ) -> DetectedDefect:
     """Return a defect about a misconfigured Service.
 
@@ -59,6 +60,7 @@ def misrouted(
     return DetectedDefect(
         app=app,
         fault="routing_misconfiguration",
+        title=title,
         what=what,
         fix=fix,
         command=command,
@@ -118,11 +120,29 @@ def _without_workload(service: Service, callers: list[App], cluster: Cluster) ->
     fix = f"Deploy the workload behind Service {service.name}, or correct the selector of the Service."
     command = kubectl(service.namespace, "get", "pods", "--show-labels")
     certainty = CERTAIN if callers or service.name in cluster.needed else LATENT
-    defect = replace(misrouted(None, service, what=what, fix=fix, command=command, certainty=certainty), is_dated=False)
+    defect = replace(
+        misrouted(
+            None,
+            service,
+            title=f"the Service {service.name} has no workload behind it",
+            what=what,
+            fix=fix,
+            command=command,
+            certainty=certainty,
+        ),
+        is_dated=False,
+    )
     if full := full_quota(cluster, service.namespace, "deployments.apps", "statefulsets.apps"):
         what = f"The workload behind Service {service.name} does not exist and cannot be created: {usage(*full)}."
         fix = f"Raise the limit on {full.resource} in ResourceQuota {full.quota.name}, and deploy the workload again."
-        return replace(defect, fault="quota_exhaustion", what=what, fix=fix, command=on(full.quota, "edit"))
+        return replace(
+            defect,
+            fault="quota_exhaustion",
+            title=f"a quota blocks the workload behind the Service {service.name}",
+            what=what,
+            fix=fix,
+            command=on(full.quota, "edit"),
+        )
     return defect
 
 
@@ -140,7 +160,8 @@ def _reselect(service: Service, app: App, what: str, certainty: float) -> Detect
     labels = app.owner.spec.selector.match_labels if isinstance(app.owner, Workload) else app.template.metadata.labels
     command = patch(service, [{"op": "replace", "path": "/spec/selector", "value": labels}], "json")
     fix = f"Change the selector of Service {service.name} to {_pairs(labels)}."
-    defect = misrouted(app, service, what=what, fix=fix, command=command, certainty=certainty)
+    title = f"the Service {service.name} does not select the pods of {app.name}"
+    defect = misrouted(app, service, title=title, what=what, fix=fix, command=command, certainty=certainty)
     return replace(defect, since=max(defect.since, app.rolled_out), aspect=lambda pods: pods.metadata.labels)
 
 
@@ -162,8 +183,15 @@ def _port_defect(service: Service, index: int, mismatch: PortMismatch, app: App)
     # The callers of a headless Service connect to its pods directly.
     is_bypassed = service.spec.cluster_ip == "None" and target_number(mismatch.port, app) is not None
     certainty = CERTAIN if mismatch.is_certain and not is_bypassed else LATENT
+    wrong = "with the wrong protocol" if mismatch.field == "protocol" else "to the wrong port"
     defect = misrouted(
-        app, service, what=mismatch.what, fix=fix, command=mismatch.command(service, index), certainty=certainty
+        app,
+        service,
+        title=f"the Service {service.name} forwards requests {wrong}",
+        what=mismatch.what,
+        fix=fix,
+        command=mismatch.command(service, index),
+        certainty=certainty,
     )
     return replace(defect, since=max(defect.since, app.rolled_out), aspect=_container_ports)
 
@@ -185,14 +213,22 @@ def _only_local(service: Service, callers: list[App], cluster: Cluster) -> Detec
             )
             fix = f"Set the internalTrafficPolicy of Service {service.name} to Cluster, or run a pod on every node."
             command = patch(service, {"spec": {"internalTrafficPolicy": "Cluster"}})
-            return misrouted(servers[0], service, what=what, fix=fix, command=command, certainty=CERTAIN)
+            return misrouted(
+                servers[0],
+                service,
+                title=f"the traffic policy of {service.name} drops requests from {caller.name}",
+                what=what,
+                fix=fix,
+                command=command,
+                certainty=CERTAIN,
+            )
     return None
 
 
 def _on_loopback(service: Service, callers: list[App], cluster: Cluster) -> DetectedDefect | None:
     """Report a server if its logs show that it listens only on 127.0.0.1 and its callers' connections are refused."""
     lines = (record.message for caller in callers for record in cluster.output(caller, cluster.now - SETTLED))
-    if not any(service.name in line and "refused" in line.lower() for line in lines):
+    if not any(service.name in line and kind_of(line) == "refused" for line in lines):
         return None
     for app in cluster.behind(service):
         if len(app.template.spec.containers) != 1:  # a sidecar may forward the requests
@@ -206,6 +242,7 @@ def _on_loopback(service: Service, callers: list[App], cluster: Cluster) -> Dete
             return DetectedDefect(
                 app=app,
                 fault="routing_misconfiguration",
+                title=f"{app.name} listens only on localhost",
                 what=what,
                 fix=fix,
                 command=change(app, "edit"),

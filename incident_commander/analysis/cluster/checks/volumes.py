@@ -8,10 +8,11 @@ from datetime import datetime, timedelta
 from ....domain.cluster import Container, PodSpec, Template
 from ...defects.detected import PROBABLE, DetectedDefect, of_pods
 from ...defects.explanation import Explanation
+from ...meaning.errors import parse_error
 from ..apps import App
 from ..failing_pods import FailingPods
 from ..kubectl import change, kubectl, on, patch_pods
-from ..output import line_with, quote, quote_line, recent_output
+from ..output import kind_of, quote, quote_line, recent_output
 from ..view import Cluster
 from .claims import unusable_claim, volumes_of
 from .memory import lacks_any_memory
@@ -22,7 +23,8 @@ _MOUNT_GRACE_PERIOD = timedelta(seconds=30)
 _MAX_DENIAL_AGE = timedelta(minutes=2)
 """A running container is assumed to still lack write permission if it logged a denied write within this time."""
 _FILES = re.compile(r"file|dir|open|writ|sav", re.IGNORECASE)
-_DENIED = re.compile(r"permission denied|read-only file system|operation not permitted|\bEACCES\b|\bEROFS\b", re.I)
+_BY_KERNEL = re.compile(r"permission denied(?! for )|operation not permitted|\bEACCES\b", re.IGNORECASE)
+"""Matches the system's error codes, which tell a denial by the kernel from one by a database or an API."""
 
 
 def unusable_volume(cluster: Cluster) -> Iterator[DetectedDefect]:
@@ -52,22 +54,25 @@ def _mount(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
     if not message or MISSING_SOURCE.search(message) or cluster.now - failing.since < _MOUNT_GRACE_PERIOD:
         return
     if "Multi-Attach" in message:
+        title = f"the volume of {app.name} is still attached to another node"
         what = f"{app.name} cannot start, because its volume is still attached to another node: {quote(message)}."
         fix = f"Stop the pod that holds the volume, and use the Recreate strategy or a single replica for {app.name}."
         command = kubectl("", "get", "volumeattachments")
     elif "failed to sync" in message:  # the kubelet's cache was not filled yet; this clears by itself
         return
     else:
+        title = f"{app.name} cannot mount its volume"
         what = f"{app.name} cannot start, because a volume cannot be mounted: {quote(message)}."
         fix = f"Fix the volume of {app.name} that is named in the mount error."
         command = on(failing.pod, "describe")
-    yield of_pods(failing, fault="volume_failure", what=what, fix=fix, command=command, aspect=volumes_of)
+    yield of_pods(failing, fault="volume_failure", title=title, what=what, fix=fix, command=command, aspect=volumes_of)
 
 
 def _denied_while_failing(failing: FailingPods, cluster: Cluster) -> Iterator[DetectedDefect]:
     states = (state for status in failing.pod.statuses for state in (status.state.waiting, status.ended) if state)
-    message = next((state.message for state in states if _DENIED.search(state.message)), "")
-    line = message or line_with(_DENIED, recent_output(failing, cluster))
+    logged = (record.message for record in recent_output(failing, cluster))
+    message = next((state.message for state in states if _file_denial(state.message)), "")
+    line = message or next(filter(None, map(_file_denial, logged)), "")
     if not line:
         return
     if defect := _permissions(
@@ -77,15 +82,22 @@ def _denied_while_failing(failing: FailingPods, cluster: Cluster) -> Iterator[De
 
 
 def _denied_while_ready(app: App, cluster: Cluster) -> Iterator[DetectedDefect]:
-    denials = [
-        record for record in cluster.output(app, cluster.now - _MAX_DENIAL_AGE) if _DENIED.search(record.message)
-    ]
-    line = line_with(_DENIED, denials)
+    denials = [record for record in cluster.output(app, cluster.now - _MAX_DENIAL_AGE) if _file_denial(record.message)]
+    line = _file_denial(denials[0].message) if denials else ""
     if not _FILES.search(line):
         return
     spec = app.template.spec
     if defect := _permissions(app, spec, spec.containers, line=line, since=denials[-1].at):
         yield replace(defect, certainty=PROBABLE)
+
+
+def _file_denial(message: str) -> str:
+    """Return the line of a message in which the kernel refuses access to a file, or an empty string."""
+    error = parse_error(message)
+    if error is None:
+        return ""
+    is_denied = error.kind == "forbidden" and _BY_KERNEL.search(error.line)
+    return error.line if is_denied or error.kind == "read_only_disk" else ""
 
 
 def _permissions(
@@ -101,20 +113,26 @@ def _permissions(
         if not mounts:
             continue
         mount = max(mounts, key=lambda each: (each.mount_path in line, len(each.mount_path)))
-        if mount.read_only or "read-only" in line.lower():
+        is_read_only = mount.read_only or kind_of(line) == "read_only_disk"
+        if is_read_only:
+            title = f"{app.name} cannot write to its read-only volume"
             reason, fix, command = _read_only(app, mount.name)
         else:
+            title = f"{app.name} lacks permission to use its volume"
             reason, fix, command = _wrong_owner(app, spec, container, mount.name)
         subject = "The container" if container.name == app.name else f"The container {container.name}"
         what = f"{subject} of {app.name} cannot use the volume mounted at {mount.mount_path}, because {reason}"
         return DetectedDefect(
             app=app,
             fault="volume_failure",
+            title=title,
             what=f"{what}: {quote_line(line)}.",
             fix=fix,
             command=command,
             since=since,
             aspect=_access,
+            pod_values=("user",) if _user_of(container, spec) and not is_read_only else (),
+            containers=(container.name,),
         )
     return None
 
@@ -128,15 +146,18 @@ def _read_only(app: App, volume: str) -> Explanation:
 
 
 def _wrong_owner(app: App, spec: PodSpec, container: Container, volume: str) -> Explanation:
-    user = container.security_context.run_as_user
-    if user is None:
-        user = spec.security_context.run_as_user
+    user = _user_of(container, spec)
     can_set_group = user and spec.security_context.fs_group is None and spec.claims
     return Explanation(
         reason=f"user {user} lacks permission" if user else "it lacks permission",
         fix=f"Set an fsGroup for {app.name}, or change the owner of the volume {volume} to the container's user.",
         command=patch_pods(app, {"securityContext": {"fsGroup": user}}) if can_set_group else change(app, "edit"),
     )
+
+
+def _user_of(container: Container, spec: PodSpec) -> int | None:
+    user = container.security_context.run_as_user
+    return spec.security_context.run_as_user if user is None else user
 
 
 def _access(pods: Template) -> object:

@@ -69,6 +69,7 @@ def _scaled_to_zero(app: App, workload: Workload, cluster: Cluster) -> DetectedD
     return DetectedDefect(
         app=app,
         fault="service_down",
+        title=f"{app.name} is scaled to zero",
         what=what,
         fix=f"Scale {app.name} back up, unless it was stopped on purpose.",
         command=on(workload, "scale", "--replicas=1"),
@@ -99,6 +100,7 @@ def _refused_service(app: App, cluster: Cluster) -> Iterator[DetectedDefect]:
     yield DetectedDefect(
         app=app,
         fault="quota_exhaustion",
+        title=f"a quota blocks the Service that {app.name} needs",
         what=what,
         fix=fix,
         command=on(quota, "edit"),
