@@ -160,7 +160,8 @@ def _reselect(service: Service, app: App, what: str, certainty: float) -> Detect
     labels = app.owner.spec.selector.match_labels if isinstance(app.owner, Workload) else app.template.metadata.labels
     command = patch(service, [{"op": "replace", "path": "/spec/selector", "value": labels}], "json")
     fix = f"Change the selector of Service {service.name} to {_pairs(labels)}."
-    title = f"the Service {service.name} does not select the pods of {app.name}"
+    pods = "its pods" if service.name == app.name else f"the pods of {app.name}"
+    title = f"the Service {service.name} does not select {pods}"
     defect = misrouted(app, service, title=title, what=what, fix=fix, command=command, certainty=certainty)
     return replace(defect, since=max(defect.since, app.rolled_out), aspect=lambda pods: pods.metadata.labels)
 
