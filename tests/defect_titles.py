@@ -4,7 +4,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from incident_commander.analysis.defects.detected import MAX_TITLE_WORDS, DetectedDefect
+from incident_commander.analysis.defects.detected import DetectedDefect
+from incident_commander.domain.texts.title_limit import MAX_TITLE_WORDS
 
 
 def is_title(text: str) -> bool:

@@ -26,6 +26,7 @@ from ..domain.memory import Witness
 from ..domain.plan import Plan
 from ..domain.telemetry import Observations
 from ..domain.texts.fault_texts import hypothesis_phrase
+from ..domain.texts.titles import diagnosis_title
 from ..domain.texts.wording import share
 from .case import Case
 from .earlier_cause import keeps_earlier_cause
@@ -147,6 +148,8 @@ def _reason(plan: Plan, diagnosis: Diagnosis, *, is_any_justified: bool) -> str:
     if not fixable:
         return f"{action} would not fix any of the suspected causes."
     best = max(fixable, key=lambda each: each.probability * fix_chance(plan, each))
+    if best == diagnosis.cause and best.fault == "unknown":
+        return f"{action} may help, because {diagnosis_title(diagnosis)}."
     if best.fault == "unknown":
         return f"{action} may help {best.service}, but the cause is unknown."
     return f"{action} addresses {hypothesis_phrase(best)} ({share(best.probability)} likely)."

@@ -11,7 +11,8 @@ from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import place_text
-from ..domain.texts.fault_texts import cause_words
+from ..domain.texts.missing_data import missing_data
+from ..domain.texts.titles import capitalised_title, diagnosis_title
 from ..domain.times import IncidentTimes, NamedTime, is_response
 from .alert_history import Firing, around_start, counted_names
 from .event_text import closing_of, event_text, is_closure
@@ -135,11 +136,10 @@ def _words(event: Event, record: IncidentRecord) -> str:
 
 
 def _diagnosis_words(diagnosis: Diagnosis) -> str:
-    if diagnosis.place:
-        return place_text(diagnosis.place, ended=True)
-    if diagnosis.cause is None:
-        return "The agents found no root cause"
-    return f"Root cause {diagnosis.verdict}: {cause_words(diagnosis.cause)}"
+    if diagnosis.cause:
+        return f"Root cause {diagnosis.verdict}: {diagnosis_title(diagnosis)}"
+    title = place_text(diagnosis.place, ended=True) if diagnosis.place else capitalised_title(diagnosis)
+    return text.paragraph(f"{title}.", missing_data(diagnosis)).removesuffix(".")
 
 
 def _agreement_words(event: Event, record: IncidentRecord) -> str:

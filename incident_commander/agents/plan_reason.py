@@ -1,10 +1,11 @@
 """Explains a plan to people. The plan's `rationale` field is signed, so its wording cannot be changed for display."""
 
 from ..actions.catalogue import load_catalogue
-from ..domain.findings import Diagnosis
-from ..domain.plan import Plan
+from ..domain.findings import Diagnosis, Hypothesis
+from ..domain.plan import Action, Plan
 from ..domain.texts import wording as text
 from ..domain.texts.fault_texts import cause_phrase, hypothesis_phrase
+from ..domain.texts.titles import diagnosis_title
 
 
 def plan_reason(plan: Plan, diagnosis: Diagnosis | None) -> str:
@@ -24,15 +25,23 @@ def _purpose(plan: Plan, diagnosis: Diagnosis | None) -> str:
     target = plan.action.target
     if plan.cure is not None:
         description += f" The resource is {plan.cure.resource}."
-    if plan.addresses == "unknown" and plan.cure is None:
+    cause = _addressed(plan, plan.action, diagnosis)
+    if cause and plan.action.name == "raise_memory" and cause.fault == "memory_leak":
+        description += " That only delays the next OOM kill."
+    if diagnosis and cause and cause == diagnosis.cause:
+        suspected = f"that {diagnosis_title(diagnosis)} ({text.share(cause.probability)} likely)"
+    elif plan.addresses == "unknown" and plan.cure is None:
         return f"{description} {target} shows symptoms, but the cause is unknown."
+    elif cause:
+        suspected = f"{hypothesis_phrase(cause)} ({text.share(cause.probability)} likely)"
+    else:
+        suspected = cause_phrase(plan.addresses, target)
+    return f"{description} The suspected cause is {suspected}."
+
+
+def _addressed(plan: Plan, action: Action, diagnosis: Diagnosis | None) -> Hypothesis | None:
+    """Return the hypothesis that a plan should fix, if the diagnosis has it."""
     causes = [each for each in (diagnosis.hypotheses if diagnosis else ()) if each.fault == plan.addresses]
     # An attack is blocked at the edge, and a cure may act on a neighbour, so the target is not always at fault.
-    elsewhere = causes[0] if causes and (plan.action.name == "block_sources" or plan.cure) else None
-    cause = next((each for each in causes if each.service == target), elsewhere)
-    if cause is None:
-        return f"{description} The suspected cause is {cause_phrase(plan.addresses, target)}."
-    probability = text.share(cause.probability)
-    if plan.action.name == "raise_memory" and cause.fault == "memory_leak":
-        description += " That only delays the next OOM kill."
-    return f"{description} The suspected cause is {hypothesis_phrase(cause)} ({probability} likely)."
+    elsewhere = causes[0] if causes and (action.name == "block_sources" or plan.cure) else None
+    return next((each for each in causes if each.service == action.target), elsewhere)

@@ -9,7 +9,9 @@ from ..domain.incident import Incident
 from ..domain.record import IncidentRecord, impact_now
 from ..domain.telemetry import TESTIMONY
 from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import evidence_statement
 from ..domain.texts.fault_texts import fault_text
+from ..domain.texts.missing_data import missing_data
 from ..domain.texts.stored_reasons import current_wording
 from ..domain.texts.wording import minutes, one_line
 from .event_text import event_text
@@ -55,13 +57,15 @@ def _diagnosed(record: IncidentRecord) -> list[str]:
     lines = _titles(record, "diagnosis.made")
     cause = diagnosis.cause
     if cause is None:
-        lines.extend(f"Missing data: {one_line(gap.reason)}." for gap in diagnosis.gaps[:1])
+        lines += filter(None, (evidence_statement(diagnosis), missing_data(diagnosis)))
         return [*lines, *_next_step(diagnosis)]
     confidentiality_note = fault_text(cause.fault).withheld
     # Updates name only observed evidence, not what memory or models suspect.
     observed = next((each for each in cause.evidence if each.signal not in TESTIMONY), None)
     if confidentiality_note:
         lines.append(f"The diagnosis is based on {_signals(cause)}. {confidentiality_note}")
+    elif quotations := evidence_statement(diagnosis):
+        lines.append(quotations)
     elif observed is not None:
         lines.append(f"Evidence: {text.full_stop(one_line(observed.what))}")
     if cause.against and not confidentiality_note:

@@ -14,7 +14,9 @@ from ..domain.incident import Incident, IncidentStatus
 from ..domain.labels import CauseLabel
 from ..domain.model_investigation import ModelInvestigation
 from ..domain.record import IncidentRecord, grouping_reasons
+from ..domain.texts.missing_data import missing_data
 from ..domain.texts.model_texts import disagreement_text, headline_text
+from ..domain.texts.titles import diagnosis_title
 from ..store import EndpointReport
 from ..store.model_opinions import model_conclusions
 from ..store.search.finding import LONGEST_SEARCH
@@ -76,6 +78,9 @@ class IncidentDetail(BaseModel):
         diagnosis: The newest diagnosis, with the service at fault (`location`) and the other metrics that changed
             (`also_changed`). If the cause is in a Kubernetes cluster, `defect` describes the problem and its fix, and
             `side_notes` lists the cluster's other defects.
+        diagnosis_title: The result of `diagnosis` in at most 12 words. Unlike `diagnosis.title`, it is also set if an
+            earlier version made the diagnosis.
+        missing_data: What could not be read, if the cause is not known. `diagnosis.gaps` has the details.
         diagnosis_digest: The digest of `diagnosis`. Use it to identify the diagnosis when you confirm it.
         label: The cause that a person has confirmed or stated.
         model_investigations: The investigations by a language model, oldest first. Their `suggestions` are not part of
@@ -92,6 +97,8 @@ class IncidentDetail(BaseModel):
     timeline_url: str
     taken_by: str = ""
     diagnosis: Diagnosis | None = None
+    diagnosis_title: str = ""
+    missing_data: str = ""
     diagnosis_digest: str = ""
     label: CauseLabel | None = None
     model_investigations: tuple[ModelInvestigation, ...] = ()
@@ -184,6 +191,8 @@ def incidents_router(services: ApiServices) -> APIRouter:
             timeline_url=f"/api/incidents/{key}/timeline",
             taken_by=found.taken_by,
             diagnosis=record.diagnosis and diagnosis_within(record.diagnosis, within),
+            diagnosis_title=diagnosis_title(record.diagnosis) if record.diagnosis else "",
+            missing_data=missing_data(record.diagnosis),
             diagnosis_digest=record.diagnosis.content_digest() if record.diagnosis else "",
             label=record.label,
             model_investigations=investigations_at(visible, utc_now()),

@@ -3,6 +3,8 @@
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
+from pydantic import Field
+
 from ..actions.authority import TRUST_RULE
 from ..domain.base import IncidentId, ServiceName, UtcDatetime, Value
 from ..domain.event import Event
@@ -11,19 +13,28 @@ from ..domain.plan import Action
 from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.titles import diagnosis_title
 
 
 class Cause(Value):
-    """A cause that the agents rated likely or confirmed. `fault` is None if they identified only the service."""
+    """A cause that the agents rated likely or confirmed.
+
+    Attributes:
+        fault: The kind of fault. It is None if none fits the cause, or if the agents identified only the service.
+        title: The title of a cause that no kind of fault fits.
+    """
 
     service: ServiceName
     fault: FaultKind | None
     verdict: Verdict
+    title: str = Field(default="", exclude_if=lambda title: not title)
 
     @property
     def words(self) -> str:
-        """The cause as a phrase, such as `bad deploy of orders`."""
-        return f"{text.words(self.fault)} of {self.service}" if self.fault else f"{self.service}, kind not known"
+        """The cause in a few words, such as `bad deploy of orders`."""
+        if self.fault:
+            return f"{text.words(self.fault)} of {self.service}"
+        return self.title or f"{self.service}, kind not known"
 
 
 class Episode(Value):
@@ -123,7 +134,8 @@ def _cause(investigation: IncidentRecord) -> Cause | None:
         return None
     if found.cause is not None:
         fault = None if found.cause.fault == "unknown" else found.cause.fault
-        return Cause(service=found.cause.service, fault=fault, verdict=found.verdict)
+        title = "" if fault else diagnosis_title(found)
+        return Cause(service=found.cause.service, fault=fault, verdict=found.verdict, title=title)
     if found.location is not None and found.location.verdict != "inconclusive":
         return Cause(service=found.location.service, fault=None, verdict=found.location.verdict)
     return None

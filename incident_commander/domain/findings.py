@@ -165,6 +165,7 @@ class Hypothesis(Value):
     Attributes:
         onset: When the problems of the service began.
         defect: The defect behind this cause, including its fix. None if no cluster or AWS account shows one.
+        title: What the hypothesis states, in at most 12 words. Only the first hypothesis of a diagnosis has a title.
     """
 
     rank: int = Field(ge=1)
@@ -176,6 +177,7 @@ class Hypothesis(Value):
     evidence: tuple[Evidence, ...] = ()
     against: tuple[Evidence, ...] = ()
     defect: Defect | None = Field(default=None, exclude_if=lambda defect: defect is None)
+    title: str = Field(default="", exclude_if=lambda title: not title)
 
 
 class ReviewedChange(Value):
@@ -251,6 +253,10 @@ class Diagnosis(Value):
         has_path: Whether the leading hypothesis is in an alerting service, or is known to be able to affect one.
         headline: The observation that the diagnosis rests on, as a clause that names the component. If no cause is
             suspected, it may say why the alert is misleading. It may quote untrusted input, and may be empty.
+        title: The result as a clause of at most 12 words, such as `orders-db is read-only and refuses writes`. An
+            inconclusive diagnosis has a title too. It is empty if an earlier version stored the diagnosis.
+        quotations: The one or two measurements or log lines that the title rests on, as clauses. They may quote
+            untrusted input.
     """
 
     verdict: Verdict
@@ -264,6 +270,8 @@ class Diagnosis(Value):
     side_notes: tuple[Defect, ...] = Field(default=(), exclude_if=lambda notes: not notes)
     has_path: bool = Field(default=True, exclude_if=lambda has_path: has_path)
     headline: str = Field(default="", exclude_if=lambda text: not text)
+    title: str = Field(default="", exclude_if=lambda title: not title)
+    quotations: tuple[str, ...] = Field(default=(), exclude_if=lambda quotations: not quotations)
 
     @property
     def cause(self) -> Hypothesis | None:

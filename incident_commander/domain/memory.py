@@ -64,6 +64,8 @@ class Remembered(Value):
             if the kind of fault is unknown.
         stated: The probability that the diagnosis gave to the `leading` cause.
         failing: The faulty service, if the diagnosis identified the service but not the cause.
+        title: The title of the diagnosis. It is empty if an earlier version remembered the incident.
+        missing_data: What could not be read, if the diagnosis found no cause.
         addressed: The cause that the action was meant to fix, or None if no action ran.
         tried: The action that ran, or None if no action ran.
         votes: The votes of the deciding round, if an action ran.
@@ -77,6 +79,8 @@ class Remembered(Value):
     leading: Cause | None = None
     stated: Probability | None = Field(default=None, ge=0, le=1)
     failing: ServiceName | None = Field(default=None, exclude_if=lambda service: service is None)
+    title: str = Field(default="", exclude_if=lambda title: not title)
+    missing_data: str = Field(default="", exclude_if=lambda text: not text)
     addressed: Cause | None = None
     tried: Tried | None = None
     proof: Proof = "open"

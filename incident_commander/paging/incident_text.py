@@ -14,9 +14,16 @@ from ..domain.notification import Phase
 from ..domain.plan import Plan
 from ..domain.record import IncidentRecord, impact_now, reopens
 from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT, finding_statement, place_text
+from ..domain.texts.diagnosis_texts import (
+    CHECK_THE_ALERT,
+    evidence_statement,
+    finding_statement,
+    has_finding,
+    place_text,
+)
 from ..domain.texts.fault_texts import fault_text
 from ..domain.texts.messages import some_of
+from ..domain.texts.missing_data import missing_data
 from ..domain.texts.model_texts import opinion_text
 from ..domain.texts.stored_reasons import current_question
 from ..domain.texts.wording import minutes, one_line
@@ -231,13 +238,16 @@ def _affected(record: IncidentRecord) -> str:
 
 
 def cause_lines(record: IncidentRecord, opinion: ModelOpinion | None) -> tuple[str, ...]:
-    """Return the lines about the cause. The model's conclusion comes first if the agents found no cause."""
-    found = cause_line(record)
-    if opinion is None:
-        return (found,)
-    if opinion.disagrees:
-        return text.full_stop(found), opinion_text(opinion)
-    return opinion_text(opinion), agents_line(record)
+    """Return the lines about the cause, followed by the missing data if the cause is not known.
+
+    The model's conclusion comes first if the agents found no cause.
+    """
+    if opinion is not None and not opinion.disagrees:
+        lines = opinion_text(opinion), agents_line(record), missing_data(record.diagnosis)
+    else:
+        found = cause_line(record)
+        lines = found, opinion_text(opinion), found and missing_data(record.diagnosis)
+    return tuple(filter(None, lines))
 
 
 def agents_line(record: IncidentRecord) -> str:
@@ -248,10 +258,15 @@ def agents_line(record: IncidentRecord) -> str:
     return f"The agents found that {place_text(place, ended=record.incident.ended_at is not None)}."
 
 
-def cause_line(record: IncidentRecord, *, under_heading: bool = False) -> str:
-    """Describe the cause with its probability.
+def cause_line(record: IncidentRecord) -> str:
+    """Return the title of the diagnosis, followed by its quotations."""
+    return text.paragraph(cause_summary(record), evidence_statement(record.diagnosis)) if record.diagnosis else ""
 
-    If the cause is not known, describe the failing service and the cause that matches best.
+
+def cause_summary(record: IncidentRecord, *, under_heading: bool = False) -> str:
+    """State the title of the diagnosis and how certain it is, without quotations.
+
+    The result is empty if there is no diagnosis, or if the incident has ended and nothing was found.
 
     Args:
         under_heading: Whether to omit the words "root cause", because a heading already says them.
@@ -263,10 +278,10 @@ def cause_line(record: IncidentRecord, *, under_heading: bool = False) -> str:
     if diagnosis.cause:
         return found if under_heading else f"Root cause: {found}"
     if diagnosis.place:
-        return f"{place_text(diagnosis.place, ended=is_over)}. {found}".rstrip()
+        return text.paragraph(f"{place_text(diagnosis.place, ended=is_over)}.", found)
     if is_over:
-        return found and f"No cause was found. {found}"
-    return f"{'Not known yet.' if under_heading else 'The root cause is not known yet.'} {found}".rstrip()
+        return f"No cause was found. {found}" if has_finding(diagnosis) else ""
+    return text.paragraph("Not known yet." if under_heading else "The root cause is not known yet.", found)
 
 
 def done_line(record: IncidentRecord) -> str:

@@ -20,13 +20,13 @@ from ..consensus.rule import rule
 from ..domain.ballot import VOTERS, Tally, Voter
 from ..domain.base import Digest, IncidentId, ServiceName
 from ..domain.fault import VoterFault
-from ..domain.findings import Hypothesis
 from ..domain.memory import NOTHING_RECALLED, Recalled
 from ..domain.plan import Plan
 from ..domain.practice import PracticeRun
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Signal
 from ..domain.texts import wording as text
+from ..domain.texts.titles import hypothesis_title
 from ..sandbox import Assumptions
 from .gate import SimulatedGate
 from .rebuilding import NOTHING, RebuiltIncident, StageTimes, VisibleState, Withheld, observe_run, rebuild
@@ -232,7 +232,7 @@ def vote_on(rebuilt: RebuiltIncident, suppose: WhatIf, refusal: Refusal) -> tupl
         required=required,
         bears=2 * required - installed.n - 1 if 2 * required > installed.n else None,
         verdict=rebuilt.diagnosis.verdict,
-        cause=None if cause is None else _cause_text(cause),
+        cause=None if cause is None else hypothesis_title(cause),
         failing=rebuilt.diagnosis.place.service if rebuilt.diagnosis.place else "",
         plans=tuple(text.plan_text(each) for each in rebuilt.plans),
         rounds=tuple(_round(held, rebuilt) for held in decision.rounds[: last + 1]),
@@ -325,9 +325,3 @@ def _other_outcome(subject: Subject, decision: Decision) -> str:
     if (certificate.plan_digest if certificate is not None else None) != subject.certified:
         return "the decision differs from the recorded one"
     return ""
-
-
-def _cause_text(cause: Hypothesis) -> str:
-    if cause.fault == "unknown":
-        return f"{cause.service}, reason not known"
-    return f"{text.words(cause.fault)} of {cause.service}"

@@ -34,6 +34,8 @@ from ..domain.ports import MemoryPort
 from ..domain.reasoning import Outcome
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.missing_data import missing_data
+from ..domain.texts.titles import capitalised_title
 from ..domain.traits import World, traits_of
 from ..store import Database, Unit
 from ..store.manual_changes import append
@@ -213,6 +215,8 @@ def remembered_of(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered
         leading=leading,
         stated=lead.probability if lead is not None and leading is not None else None,
         failing=diagnosis.place.service if diagnosis and diagnosis.place else None,
+        title=capitalised_title(diagnosis) if diagnosis else "",
+        missing_data=missing_data(diagnosis),
         addressed=_addressed(record, plan) if done and plan else None,
         tried=Tried(action=plan.action.name, target=plan.action.target) if done and plan and plan.action else None,
         proof=proof,

@@ -11,6 +11,7 @@ from ..domain.base import Digest, IncidentId, UtcDatetime, Value
 from ..domain.plan import ActionName, Argument, Plan
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import diagnosis_paragraph
 from ..domain.texts.model_texts import disagreement_text
 
 
@@ -31,6 +32,7 @@ class PendingApproval(Value):
 
     Attributes:
         plan: The digest of the plan, which the answer must include.
+        cause: The title of the diagnosis, followed by its quotations.
         defect: The defect in a Kubernetes cluster, if that is the cause.
         warnings: Which later change the action overwrites, and which tool may undo it. `rationale` ends with them too.
         reason: Why approval is needed.
@@ -51,6 +53,7 @@ class PendingApproval(Value):
     target: str
     text: str
     rationale: str
+    cause: str = ""
     defect: str = ""
     warnings: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
     undo: str
@@ -90,6 +93,7 @@ def pending_approval(
         target=plan.action.target,
         text=text.plan_text(plan),
         rationale=plan_reason(plan, diagnosis),
+        cause=diagnosis_paragraph(diagnosis) if diagnosis else "",
         defect=diagnosis.defect.what if diagnosis and diagnosis.defect else "",
         warnings=plan.warnings,
         undo=text.action_text(undo) if undo else "",

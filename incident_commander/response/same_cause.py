@@ -7,7 +7,7 @@ from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId
 from ..domain.findings import Diagnosis, Hypothesis
 from ..domain.incident import Incident
-from ..domain.texts.fault_texts import hypothesis_phrase
+from ..domain.texts.titles import diagnosis_title
 from ..ingest.heartbeats import is_trial
 from ..ingest.sources.plugins import UNREADABLE
 from ..store import Database, Unit
@@ -30,13 +30,12 @@ class SameCause:
         Returns:
             Whether the incident was merged. Merging ends the incident and stops its response.
         """
-        cause = found.cause
-        if cause is None or not incident.traits.followed_up or incident.ended_at is not None:
+        if found.cause is None or not incident.traits.followed_up or incident.ended_at is not None:
             return False
         async with self._one_at_a_time:
             if (other := await self.other(incident, found)) is None:
                 return False
-            await self._merge(other, incident.id, f"both are caused by {hypothesis_phrase(cause)}")
+            await self._merge(other, incident.id, f"both have the same cause: {diagnosis_title(found)}")
         return True
 
     async def other(self, incident: Incident, found: Diagnosis) -> IncidentId | None:

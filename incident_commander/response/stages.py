@@ -27,7 +27,7 @@ from ..domain.reasoning import NO_AI_ANSWERS, AiAnswers
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import ONLY_A_TEST
-from ..domain.texts.fault_texts import hypothesis_phrase
+from ..domain.texts.titles import NO_CAUSE_FOUND, hypothesis_title
 from ..ingest.aws_resources import with_resource_names
 from ..paging.silences import is_silenced
 from ..store import Database
@@ -126,14 +126,18 @@ class Stages:
         if await context.is_test():
             context.set_verdict("inconclusive")
             await context.note(
-                "diagnosis.made", "diagnosis", Diagnosis(verdict="inconclusive", next_question=ONLY_A_TEST)
+                "diagnosis.made",
+                "diagnosis",
+                Diagnosis(verdict="inconclusive", title=NO_CAUSE_FOUND, next_question=ONLY_A_TEST),
             )
             return await self._without_vote(context, ONLY_A_TEST)
         case = await self._case(context)
         case = replace(case, recalled=await self._recalled(context, case))
         found = context.findings.diagnosis  # set already if the stage was interrupted later
         if found is None:
-            found = await self._diagnosis(context, case) or Diagnosis(verdict="inconclusive", gaps=context.gaps)
+            found = await self._diagnosis(context, case) or Diagnosis(
+                verdict="inconclusive", title=NO_CAUSE_FOUND, gaps=context.gaps
+            )
             diagnosed, seen = found, context.findings.detection_evidence
             await self._ask_ai(context, lambda advisor: advisor.on_causes(case, diagnosed, seen))
         await take_snapshot(self.database, context.findings, found, case.observations)
@@ -395,7 +399,7 @@ class Stages:
         if now is None or then is None or then.cause is None:
             return ""
         if (now.service, now.fault) != (then.cause.service, then.cause.fault):
-            return f"The suspected cause has changed to {hypothesis_phrase(now)}."
+            return f"The suspected cause has changed: {hypothesis_title(now)}."
         if now.defect is not None and identity(now.defect) != identity(then.cause.defect):
             return f"The defect has changed: {now.defect.what}"
         return ""

@@ -96,4 +96,5 @@ _NEVER = Gap(
     signal="changes",
     reason="no deployments or other changes have been reported",
     remedy="send deployments to /api/alerts/eventbridge or /v2/change/enqueue",
+    has_no_source=True,
 )

@@ -68,6 +68,8 @@ class CaseReport(Value):
     location: Location | None = None
     also_changed: tuple[ChangedMetric, ...] = ()
     side_notes: tuple[Defect, ...] = ()
+    title: str = ""
+    quotations: tuple[str, ...] = ()
     headline: str = ""
     next_step: str = ""
 
@@ -95,6 +97,8 @@ class DiagnosedCase:
             location=diagnosis.location,
             also_changed=diagnosis.also_changed,
             side_notes=diagnosis.side_notes,
+            title=diagnosis.title,
+            quotations=diagnosis.quotations,
             headline=diagnosis.headline,
             next_step=diagnosis.next_question,
         )

@@ -5,11 +5,13 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from ..analysis.changes.diffs import is_quiet
-from ..domain.findings import Diagnosis, Evidence, Hypothesis, Remediation, ReviewedChange
+from ..domain.findings import Evidence, Hypothesis, Remediation, ReviewedChange
 from ..domain.telemetry import Change
-from ..domain.texts.diagnosis_texts import changed_text, place_text
+from ..domain.texts.diagnosis_texts import changed_text, finding_statement, place_text, quotation_lines
 from ..domain.texts.fault_texts import hypothesis_phrase
-from ..domain.texts.wording import counted
+from ..domain.texts.missing_data import missing_data
+from ..domain.texts.titles import diagnosis_title
+from ..domain.texts.wording import counted, full_stop, paragraph
 from ..telemetry.case_folder import CaseAlert
 from .case_report import DiagnosedCase, commits_by_reference
 from .terminal import WIDTH, defect_lines, gap_lines, printable, section, shortlist, side_note_lines, wrapped
@@ -44,9 +46,11 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
     diagnosis = findings.diagnosis
     lead = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
     yield from wrapped(_headline(diagnosed, lead), "")
+    if missing := missing_data(diagnosis):
+        yield from wrapped(missing, "")
     yield ""
-    if diagnosis.headline and not (lead and lead.defect):
-        yield from _labelled("Observed", f"{diagnosis.headline}.")
+    if (quotations := quotation_lines(diagnosis)) and not (lead and lead.defect):
+        yield from _labelled("Observed", full_stop(", and ".join(quotations)))
     if lead is not None and lead.defect is not None:
         yield from _labelled("Defect" if diagnosis.cause else "Best guess", lead.defect.what)
         yield from defect_lines(lead.defect, width=_INDENT + 1)
@@ -85,28 +89,14 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
 
 
 def _headline(diagnosed: DiagnosedCase, lead: Hypothesis | None) -> str:
-    findings = diagnosed.findings
-    verdict = findings.diagnosis.verdict
-    if lead is None:
-        return "INCONCLUSIVE: no data is abnormal now, so no cause is named."
-    day = diagnosed.case.alert.fired_at
-    if place := findings.diagnosis.place:
-        guess = "" if lead.fault == "unknown" else f" Best guess, {_percent(lead.probability)}: {_fault(lead)}."
-        return f"LOCATED: {place_text(place)}.{guess}"
-    if verdict == "inconclusive":
-        return f"INCONCLUSIVE: no cause is certain enough.{_guess(lead, findings.diagnosis)}"
-    since = f", since {_clock(lead.onset, day)} UTC" if lead.onset is not None else ""
-    caused_by = _caused_by(lead, diagnosed)
-    # An observation can be the cause although no kind of fault fits it.
-    stated = findings.diagnosis.headline.partition(": ")[0] if lead.fault == "unknown" else ""
-    return f"{verdict.upper()}, {_percent(lead.probability)}: {stated or _fault(lead)}{since}{caused_by}."
-
-
-def _guess(lead: Hypothesis, diagnosis: Diagnosis) -> str:
-    """Return the leading hypothesis of an inconclusive diagnosis as a sentence. A misleading alert has none."""
-    if diagnosis.headline and diagnosis.first_failing is None:
-        return ""
-    return f" The main suspect is {lead.service}." if lead.fault == "unknown" else f" The best guess is {_fault(lead)}."
+    diagnosis = diagnosed.findings.diagnosis
+    if place := diagnosis.place:
+        return paragraph(f"LOCATED: {place_text(place)}.", finding_statement(diagnosis))
+    if lead is None or diagnosis.cause is None:
+        return paragraph("INCONCLUSIVE: no cause was found.", finding_statement(diagnosis))
+    since = f", since {_clock(lead.onset, diagnosed.case.alert.fired_at)} UTC" if lead.onset is not None else ""
+    certainty = f"{diagnosis.verdict.upper()}, {_percent(lead.probability)}"
+    return f"{certainty}: {diagnosis_title(diagnosis)}{since}{_caused_by(lead, diagnosed)}."
 
 
 def _caused_by(lead: Hypothesis, diagnosed: DiagnosedCase) -> str:

@@ -12,6 +12,7 @@ from ..domain.telemetry import Gap, MetricTrace
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import changed_subject, changed_values
 from ..domain.texts.messages import some_of
+from ..domain.texts.titles import capitalised_title
 from ..domain.texts.wording import one_line
 from .sparklines import Sparkline, sparkline
 
@@ -47,9 +48,13 @@ class DefectRow(Value):
 
 
 class HypothesisRow(Value):
-    """One possible root cause. Its evidence describes its `defect` and the services that the defect affects."""
+    """One possible root cause. Its evidence describes its `defect` and the services that the defect affects.
+
+    Only the cause of the diagnosis has a `title`, which is shown instead of `service` and `fault`.
+    """
 
     rank: int
+    title: str = ""
     service: str
     fault: str
     change: str
@@ -101,7 +106,11 @@ def hypothesis_rows(record: IncidentRecord, traces: Sequence[MetricTrace] = ()) 
     if diagnosis is None:
         return ()
     rows = [_hypothesis(hypothesis, hypothesis == diagnosis.cause, traces) for hypothesis in diagnosis.hypotheses]
-    if rows and (place := diagnosis.place) and place.fault == "unknown":
+    if cause := diagnosis.cause:
+        title, probability = capitalised_title(diagnosis), text.share(cause.probability)
+        fault = "" if cause.fault == "unknown" else rows[0].fault
+        rows[0] = rows[0].updated({"title": title, "fault": fault, "probability_text": probability})
+    elif rows and (place := diagnosis.place) and place.fault == "unknown":
         sure = {"probability": place.probability, "probability_text": text.share(place.probability)}
         rows[0] = rows[0].updated(sure)
     return tuple(rows)

@@ -149,6 +149,10 @@ def _incident(memory: Memory) -> MemoryRow:
 
 
 def _diagnosed(remembered: Remembered) -> str:
+    if remembered.missing_data:
+        return f"{remembered.title}. {remembered.missing_data}"
+    if remembered.title:
+        return remembered.title
     if remembered.failing:
         return f"{remembered.failing} was failing; the reason is not known"
     return cause_text(remembered.leading) if remembered.leading else "No cause was found"

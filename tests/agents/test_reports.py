@@ -93,7 +93,7 @@ def test_the_update_about_acting_says_what_by_whom_and_what_would_prove_it() -> 
 
 def test_the_update_about_a_diagnosis_names_the_cause_and_how_sure_it_is() -> None:
     body = draft_update("diagnosed", incident(), resolved().events).body
-    assert body == "Root cause likely: overload of search (90%)."
+    assert body == "Root cause likely: search is overloaded (90%)."
 
 
 def test_the_last_update_tells_the_status_the_deed_and_the_checks() -> None:
@@ -117,7 +117,7 @@ def test_the_postmortem_tells_the_story_from_the_ledger() -> None:
     headings = [line.removeprefix("## ") for line in told.splitlines() if line.startswith("## ")]
     assert headings == ["Summary", "Impact", "Root cause", "What fixed it", "Key events", "Action items"]
     assert "Time to resolve: 17 min" in told
-    assert "The likely root cause was an overload of search." in told
+    assert "Likely root cause: search is overloaded." in told
     assert "10% of customer requests failed or were too slow" in told
     assert '**The agents fixed it with the action "Scale out search (by a factor of 2' in told
     assert "3 of 3 checks passed." in told
@@ -185,7 +185,7 @@ def stolen() -> Ledger:
 
 def test_of_a_break_in_stakeholders_are_told_what_not_to_publish_and_no_address() -> None:
     body = draft_update("diagnosed", incident(), stolen().events).body
-    assert body.startswith("Root cause likely: credential theft at checkout (95%).")
+    assert body.startswith("Root cause likely: stolen credentials are being used at checkout (95%).")
     assert "The diagnosis is based on logs." in body
     assert "Do not publish" in body
     assert "203.0.113.9" not in body

@@ -84,4 +84,4 @@ def test_an_incident_goes_on_by_the_button_that_is_pressed_in_slack(
     assert http_client.post(f"{door}/api/slack/events", content=asked.content, headers=asked.headers).json()["queued"]
     wait_until(lambda: len(theirs.messages) > posted + 1, SECONDS, "the answer in the thread")
     assert theirs.messages[-1]["thread_ts"] == ts_of(posted)
-    assert "The root cause was in core-db: disk full." in str(theirs.messages[-1])
+    assert "The root cause was in core-db: a disk volume of core-db is full or filling up." in str(theirs.messages[-1])

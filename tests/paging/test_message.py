@@ -28,7 +28,7 @@ def test_it_says_everything_that_a_person_decides_by() -> None:
         "One request in ten fails.",
         "For 4 min, since 03:11 UTC",
         "Affected: checkout, orders",
-        "Root cause: overload of checkout (82% confidence)",
+        "Root cause: checkout is overloaded (82% confidence).",
         "Approve or deny: Scale out checkout (by a factor of 2) (until 18 Dec 04:11 UTC)",
         f"Incident: {PAGE}",
         "Runbook: https://wiki.example/errors",
@@ -59,7 +59,7 @@ def test_how_it_ended_is_said() -> None:
     assert outage.says(700, alert()).splitlines() == [
         "Ended 10 min after the alert at 03:11 UTC",
         "Affected: checkout, orders",
-        "Root cause: overload of checkout (82% confidence)",
+        "Root cause: checkout is overloaded (82% confidence).",
         "Closed: so",
         "Nothing is needed from you.",
         f"Incident: {PAGE}",

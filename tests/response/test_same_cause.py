@@ -48,7 +48,7 @@ async def test_an_incident_joins_an_older_one_that_has_its_cause(
         async with database.write() as unit:
             await unit.incidents.add(newer)
         assert await SameCause(database, merge).merge(newer, found) is merged
-    assert joined == ([("inc-1", "inc-2", "both are caused by a memory leak in orders")] if merged else [])
+    assert joined == ([("inc-1", "inc-2", "both have the same cause: orders is leaking memory")] if merged else [])
 
 
 @pytest.mark.parametrize(("severity", "into"), [("critical", "inc-1"), ("medium", None)])

@@ -70,7 +70,7 @@ def found_guilty(folder: Path) -> DiagnosedCase:
 
 def test_the_first_line_names_verdict_service_fault_and_change_with_its_author_and_what_it_did(folder: Path) -> None:
     assert " ".join(case_text(found_guilty(folder)).split("\n\n")[0].split()) == (
-        "LIKELY, 82%: an exhausted connection pool in orders, since 09:55:00 UTC, "
+        "LIKELY, 82%: the connection pool of orders is exhausted, since 09:55:00 UTC, "
         'from commit feed by ada ("Keep sessions open": it keeps sessions).'
     )
 
@@ -174,7 +174,7 @@ def test_the_report_for_machines_has_these_keys_and_a_commit_or_none(folder: Pat
     report = found_guilty(folder).report().model_dump(mode="json")
     assert set(report) == {
         "verdict", "hypotheses", "first_failing_service", "blast_radius", "remediation", "gaps", "seconds", "location",
-        "also_changed", "side_notes", "headline", "next_step",
+        "also_changed", "side_notes", "title", "quotations", "headline", "next_step",
     }  # fmt: skip
     first = report["hypotheses"][0]
     assert set(first) == {"rank", "service", "fault", "commit", "probability", "evidence", "against", "defect"}

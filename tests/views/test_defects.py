@@ -33,6 +33,7 @@ SELECTOR = Defect(
     service="cart",
     fault="routing_misconfiguration",
     check="selector_without_pods",
+    title="the Service cart selects no pods",
     object="Service shop/cart",
     what="Service cart selects app=<b>carts</b>, but its pods have app=cart, so it has no endpoints.",
     fix="Change the selector of Service cart to app=cart.",
@@ -86,7 +87,8 @@ def message_of(data: IncidentData) -> str:
 
 def test_the_first_screen_says_once_what_is_wrong_and_how_to_fix_it():
     page = top_view(data_of(), story.at(300)) | tab_view(data_of(), "now", story.RULE)
-    assert page.answers.what == f"{SELECTOR.what[:-1]} (93% confidence)"
+    assert page.answers.what == "The Service cart selects no pods (93% confidence)"
+    assert page.answers.quotations == (SELECTOR.what[:-1],)
     assert (page.answers.needed, page.answers.command) == (SELECTOR.fix, SELECTOR.command)
     assert page.answers.affected.startswith("cart, storefront.")
     assert page.hypotheses[0].evidence[0].what == "Kubernetes shows the defect in Service shop/cart."
@@ -115,9 +117,9 @@ def test_nobody_is_asked_to_run_the_command_during_an_action_or_after_the_end(st
 
 
 def test_the_dashboard_and_the_timeline_say_what_is_wrong():
-    assert finding_of("diagnosis", data_of().record).text == SELECTOR.what
+    assert finding_of("diagnosis", data_of().record).text == f"Root cause: {SELECTOR.title}."
     (row,) = tab_view(data_of(), "timeline", story.RULE).timeline
-    assert (row.title, row.detail) == ("Root cause likely: routing error in cart (93%)", SELECTOR.what)
+    assert (row.title, row.detail) == (f"Root cause likely: {SELECTOR.title} (93%)", f"Evidence: {SELECTOR.what}")
 
 
 def test_the_evidence_tab_keeps_the_fix_and_lists_the_side_notes():
@@ -140,8 +142,9 @@ def test_questions_and_assistants_get_the_defect_and_the_side_notes():
 
 
 def test_messages_have_the_sentence_the_fix_and_the_command():
-    assert f"(93% confidence)\n{SELECTOR.fix}\nCommand: {SELECTOR.command}\n" in message_of(data_of())
-    blocks = escalation(story.incident(), "", "https://ic.example/ops", SELECTOR)["blocks"]
+    cause_line = f"Root cause: {SELECTOR.title} (93% confidence). Evidence: {SELECTOR.what}"
+    assert f"{cause_line}\n{SELECTOR.fix}\nCommand: {SELECTOR.command}\n" in message_of(data_of())
+    blocks = escalation(story.incident(), "", "https://ic.example/ops", diagnosis_of(SELECTOR))["blocks"]
     cause, fix, command = (block["text"]["text"] for block in blocks[2:5])
     assert "app=&lt;b&gt;carts" in cause
     assert fix == f"*Fix*\n{SELECTOR.fix}"
@@ -156,7 +159,7 @@ def test_a_command_that_a_message_cannot_carry_whole_is_left_out(command):
     defect = SELECTOR.updated({"command": command})
     for sent in (
         message_of(data_of(defect)),
-        json.dumps(escalation(story.incident(), "", "https://a.example", defect)),
+        json.dumps(escalation(story.incident(), "", "https://a.example", diagnosis_of(defect))),
     ):
         assert NO_COMMAND in sent
         assert "kubectl" not in sent
@@ -175,10 +178,10 @@ def test_only_the_internal_postmortem_has_the_defect_and_its_texts_stay_text():
 
 
 def test_a_failed_node_is_named_as_what_failed():
-    data = data_of(SELECTOR.updated({"service": "worker-3", "fault": "node_failure"}), "closed")
+    data = data_of(SELECTOR.updated({"service": "worker-3", "fault": "node_failure", "title": ""}), "closed")
     record = data.record
     assert tab_view(data, "now", story.RULE).answers.affected.startswith("cart, storefront.")
-    assert "The likely root cause was a failure of worker-3." in postmortem(record.incident, record.events)
+    assert "Likely root cause: worker-3 has failed." in postmortem(record.incident, record.events)
 
 
 async def diagnosed(team) -> str:
@@ -197,7 +200,7 @@ async def test_the_list_shows_the_newest_defect_and_a_limited_role_sees_only_its
         async with team.commander.database.read() as unit:
             incident = (await unit.incidents.get(key)).updated({"verdict": "likely"})
             (row,) = await with_alerts(unit, await incident_rows(unit, [incident], "needs_you"), "")
-        assert row.summary == SELECTOR.what
+        assert row.summary == "The Service cart selects no pods"
         for path in (f"/api/incidents/{key}", f"/api/incidents/{key}/timeline"):
             whole, limited = (await team.operator.get(path)).text, (await member.get(path)).text
             assert all(said in whole for said in ("payroll", "storefront"))

@@ -74,7 +74,7 @@ def test_the_status_reason_and_the_assistant_name_the_service() -> None:
 def test_a_service_that_is_only_a_guess_is_not_called_failing() -> None:
     record = record_of(LOCATED.updated({"location": LOCATED.location.updated({"verdict": "inconclusive"})}))
     page = story.all_tabs(record.events, shown=record.incident)
-    assert page.answers.what == "Not known yet."
+    assert page.answers.what == "Not known yet. Unconfirmed: the problem is at or behind tariffs."
     assert page.also_changed
 
 

@@ -42,7 +42,7 @@ HEADLINES = {
     UNMONITORED: "The model suggests an external failure at a component without telemetry (high confidence).",
 }
 DISAGREES = "The model disagrees with the agents. It suggests a bad deployment of cart (high confidence)."
-BOTH = f"The agents found an exhausted connection pool in orders-db (86% confidence). {DISAGREES}"
+BOTH = f"The agents found that the connection pool of orders-db is exhausted (86% confidence). {DISAGREES}"
 
 
 def model(*found, **how):

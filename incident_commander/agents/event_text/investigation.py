@@ -10,10 +10,12 @@ from ...domain.memory import Correction, Recalled, Remembered
 from ...domain.model_investigation import ModelInvestigation, Step
 from ...domain.reasoning import AiAnswers, Passage, Suspicion
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import place_text
-from ...domain.texts.fault_texts import cause_phrase, cause_words
+from ...domain.texts.diagnosis_texts import evidence_statement, place_text
+from ...domain.texts.fault_texts import cause_phrase
+from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import conclusion_text, without_untrusted_name
 from ...domain.texts.stored_reasons import current_wording, reason_of
+from ...domain.texts.titles import capitalised_title, diagnosis_title
 from ...domain.usage import ReasoningTask
 from .base import EventText, capitalised, list_field, text_field
 from .words import fault_words, label_words, prediction_words, stage_words
@@ -129,17 +131,16 @@ def _anomalies_detected(payload: JsonObject) -> EventText:
 
 
 def _diagnosis_made(diagnosis: Diagnosis) -> EventText:
-    cause = diagnosis.cause
-    if cause is None:
-        title = place_text(diagnosis.place) if diagnosis.place else "Root cause unknown"
-        advice = f"Next step: {current_wording(diagnosis.next_question)}" if diagnosis.next_question else ""
-        return EventText(title, advice, "warn")
-    title = f"Root cause {diagnosis.verdict}: {cause_words(cause)} ({text.share(cause.probability)})"
-    if cause.defect:
-        return EventText(title, cause.defect.what, "mark")
-    if diagnosis.headline:
-        return EventText(title, text.full_stop(diagnosis.headline), "mark")
-    return EventText(title, f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against", "mark")
+    evidence = evidence_statement(diagnosis)
+    if cause := diagnosis.cause:
+        return EventText(
+            f"Root cause {diagnosis.verdict}: {diagnosis_title(diagnosis)} ({text.share(cause.probability)})",
+            evidence or f"Evidence: {len(cause.evidence)} for, {len(cause.against)} against",
+            "mark",
+        )
+    advice = f"Next step: {current_wording(diagnosis.next_question)}" if diagnosis.next_question else ""
+    title = place_text(diagnosis.place) if diagnosis.place else capitalised_title(diagnosis)
+    return EventText(title, text.paragraph(missing_data(diagnosis), evidence, advice), "warn")
 
 
 def _predictions_scored(payload: JsonObject) -> EventText:

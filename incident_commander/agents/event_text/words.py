@@ -1,12 +1,13 @@
 """Puts stages, causes, predictions and the results of votes into words."""
 
 from ...domain.ballot import VOTERS, Tally
-from ...domain.findings import FaultKind, Prediction
+from ...domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
 from ...domain.labels import CauseLabel
 from ...domain.plan import Ended
 from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.texts.stored_reasons import current_wording
+from ...domain.texts.titles import capitalised_title
 from .base import capitalised
 
 ENDED_WORDS: dict[Ended, str] = {
@@ -51,12 +52,20 @@ def label_words(label: CauseLabel) -> str:
     """Describe the cause that a person stated."""
     if label.service is None:
         return "nothing was wrong"
-    return " or ".join(fault_words(kind, label.service) for kind in label.kinds) or f"a fault in {label.service}"
+    known_kinds = [kind for kind in label.kinds if kind != "unknown"]
+    return " or ".join(fault_words(kind, label.service) for kind in known_kinds) or f"a fault in {label.service}"
 
 
 def cause_title(fault: FaultKind, service: str) -> str:
     """Format a cause as a heading, for example `Memory leak in orders`."""
     return capitalised(fault_words(fault, service))
+
+
+def hypothesis_heading(hypothesis: Hypothesis, diagnosis: Diagnosis) -> str:
+    """Return the heading of a hypothesis in a ranking: the title if it is the cause, or else its kind of fault."""
+    if hypothesis == diagnosis.cause:
+        return capitalised_title(diagnosis)
+    return cause_title(hypothesis.fault, hypothesis.service)
 
 
 def prediction_words(prediction: Prediction) -> str:

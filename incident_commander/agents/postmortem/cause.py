@@ -6,10 +6,12 @@ from collections.abc import Iterator
 from ...domain.findings import Defect, Diagnosis, Hypothesis
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import changed_text, finding_statement, place_text
+from ...domain.texts.diagnosis_texts import changed_text, evidence_statement, finding_statement, has_finding, place_text
 from ...domain.texts.fault_texts import hypothesis_phrase
+from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import opinion_text, suggested_phrase, without_untrusted_name
 from ...domain.texts.stored_reasons import lacks_source
+from ...domain.texts.titles import diagnosis_title
 from ..event_text.words import label_words
 from .markdown import plain, plain_sentence
 
@@ -19,6 +21,8 @@ _MAX_OTHER_CHANGES = 3
 """The number of other changed metrics that the postmortem's two pages have room for."""
 _MAX_COMMAND_CHARACTERS = 600
 """The length of the longest command that the postmortem's two pages have room for."""
+_MAX_QUOTED_CHARACTERS = 2500
+"""Leaves the quotations and the missing data whole, because they were already shortened around what matters."""
 
 
 def cause_paragraphs(record: IncidentRecord) -> tuple[str, ...]:
@@ -40,17 +44,16 @@ def root_cause(record: IncidentRecord) -> str:
     diagnosis = record.diagnosis
     if diagnosis is None:
         return f"{stated_cause(record)} No diagnosis was made.".lstrip()
-    finding = text.full_stop(plain(finding_statement(diagnosis), 550))
-    if diagnosis.cause:
-        parts = _known_cause(diagnosis, diagnosis.cause, finding)
+    finding = plain(finding_statement(diagnosis))
+    quotations = plain(evidence_statement(diagnosis), _MAX_QUOTED_CHARACTERS)
+    if cause := diagnosis.cause:
+        parts = _known_cause(diagnosis, cause, finding, quotations)
     elif diagnosis.place:
-        parts = [
-            f"**{failing_place(record)}**{_missing_data_note(diagnosis)}",
-            finding,
-            *map(_evidence, diagnosis.hypotheses[:1]),
-        ]
+        place = text.paragraph(f"**{failing_place(record)}**", missing_data_note(diagnosis))
+        parts = [place, text.paragraph(finding, quotations), *map(_evidence, diagnosis.hypotheses[:1])]
     else:
-        parts = [_no_cause(diagnosis, has_metrics=bool(record.anomalies)), finding]
+        no_cause = _no_cause(diagnosis, has_metrics=bool(record.anomalies))
+        parts = [text.paragraph(no_cause, missing_data_note(diagnosis)), text.paragraph(finding, quotations)]
     if changed := diagnosis.also_changed[:_MAX_OTHER_CHANGES]:
         parts += ["What else changed:", "\n".join(f"- {plain(changed_text(each), 180)}" for each in changed)]
     return "\n\n".join(part for part in (stated_cause(record), *parts) if part)
@@ -61,7 +64,11 @@ def stated_cause(record: IncidentRecord) -> str:
     if (label := record.label) is None:
         return ""
     verb = "confirmed" if label.confirms else "corrected"
-    return f"{plain(label.by, 64)} {verb} the cause: {plain(label_words(label), 200)}."
+    diagnosis = record.diagnosis
+    words = label_words(label)
+    if label.confirms and diagnosis and diagnosis.cause and diagnosis.cause.service == label.service:
+        words = diagnosis_title(diagnosis)
+    return f"{plain(label.by, 64)} {verb} the cause: {plain(words, 200)}."
 
 
 def failing_place(record: IncidentRecord) -> str:
@@ -70,8 +77,9 @@ def failing_place(record: IncidentRecord) -> str:
     return f"{plain(place_text(place, ended=record.incident.ended_at is not None))}." if place else ""
 
 
-def plain_cause(cause: Hypothesis) -> str:
-    return plain(hypothesis_phrase(cause), 120)
+def missing_data_note(diagnosis: Diagnosis) -> str:
+    """Say what could not be read, or return an empty string if the cause is known or nothing is missing."""
+    return plain(missing_data(diagnosis), _MAX_QUOTED_CHARACTERS)
 
 
 def missing_signals(diagnosis: Diagnosis) -> str:
@@ -79,23 +87,20 @@ def missing_signals(diagnosis: Diagnosis) -> str:
     return text.listed(sorted(signals, key=lambda signal: (signal != "metrics", signal)))
 
 
-def _known_cause(diagnosis: Diagnosis, cause: Hypothesis, finding: str) -> list[str]:
-    """Return the paragraphs about a cause: the verdict, the evidence and, for a defect, its description and fix."""
+def _known_cause(diagnosis: Diagnosis, cause: Hypothesis, finding: str, quotations: str) -> list[str]:
+    """Return the paragraphs about a cause: the verdict, the quotations, the evidence and, for a defect, its fix."""
     change = f" It began with the change {plain(cause.change, 60)}." if cause.change else ""
-    kind = f": {plain_cause(cause)}" if diagnosis.headline and cause.fault != "unknown" else ""
+    kind = f": {plain(hypothesis_phrase(cause), 120)}" if diagnosis.headline and cause.fault != "unknown" else ""
     verdict = f"**Root cause: {finding}**{change} The diagnosis is {diagnosis.verdict}{kind}."
-    if not cause.defect:
-        return [verdict, _evidence(cause)]
-    description = plain_sentence(cause.defect.what, 500) if diagnosis.headline else ""
-    return [verdict, description, _evidence(cause), *_fix(cause.defect)]
+    return [verdict, quotations, _evidence(cause), *(_fix(cause.defect) if cause.defect else ())]
 
 
 def _no_cause(diagnosis: Diagnosis, *, has_metrics: bool) -> str:
     # Any other gap may concern a single query, while the others were answered.
     if not has_metrics and any(gap.signal == "metrics" and lacks_source(gap) for gap in diagnosis.gaps):
-        result = f"the agents could not {'confirm' if finding_statement(diagnosis) else 'find'} the root cause"
+        result = f"the agents could not {'confirm' if has_finding(diagnosis) else 'find'} the root cause"
         return f"No metrics were available during the last investigation, so {result}."
-    return f"The agents did not find the root cause.{_missing_data_note(diagnosis, 'They')}"
+    return "The agents did not find the root cause."
 
 
 def _suggestion(record: IncidentRecord) -> Iterator[str]:
@@ -130,8 +135,3 @@ def _fix(defect: Defect) -> Iterator[str]:
     elif defect.command:
         fence = "`" + max(["``", *re.findall("`+", defect.command)], key=len)
         yield f"{fence}\n{defect.command}\n{fence}"
-
-
-def _missing_data_note(diagnosis: Diagnosis, who: str = "The agents") -> str:
-    missing = missing_signals(diagnosis)
-    return f" {who} had no data, or only partial data, on {missing}." if missing else ""

@@ -4,12 +4,13 @@ from collections.abc import Iterator, Sequence
 
 from ...domain.record import IncidentRecord, impact_now, reopens
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import finding_statement
+from ...domain.texts.diagnosis_texts import finding_statement, has_finding
 from ...domain.texts.model_texts import opinion_text
+from ...domain.texts.titles import diagnosis_title
 from ...domain.times import TO_DETECT, TO_RECOVER, IncidentTimes
 from ..alert_history import Firing, around_start, counted_names
 from ..event_text import is_closure
-from .cause import failing_place, plain_cause, stated_cause
+from .cause import failing_place, missing_data_note, stated_cause
 from .fix import ending
 from .markdown import plain, time_of_day
 
@@ -69,10 +70,13 @@ def _summary_of_cause(record: IncidentRecord) -> list[str]:
     sentences = []
     diagnosis = record.diagnosis
     if diagnosis and diagnosis.cause:
-        subject = "The likely root cause" if diagnosis.verdict == "likely" else "The root cause"
-        sentences.append(f"{subject} was {plain_cause(diagnosis.cause)}.")
+        subject = "Likely root cause" if diagnosis.verdict == "likely" else "Root cause"
+        sentences.append(f"{subject}: {plain(diagnosis_title(diagnosis))}.")
     elif diagnosis:
-        sentences += filter(None, (failing_place(record), text.full_stop(plain(finding_statement(diagnosis)))))
+        if diagnosis.place:
+            sentences += filter(None, (failing_place(record), missing_data_note(diagnosis)))
+        if has_finding(diagnosis):
+            sentences.append(plain(finding_statement(diagnosis)))
     if opinion := record.model_opinion:
         sentences.append(plain(opinion_text(opinion)))
     return sentences

@@ -7,6 +7,7 @@ from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
 from ...domain.texts.fault_texts import cause_words, fault_text
 from ...domain.texts.stored_reasons import current_wording
+from ...domain.texts.titles import hypothesis_title
 from ...domain.times import incident_times
 from ..event_text import closing_of
 from .cause import missing_signals
@@ -47,7 +48,7 @@ def _tasks_for_cause(cause: Hypothesis | None, incident: Incident) -> Iterator[s
     elif usual_tasks := fault_text(cause.fault).follow_ups:
         yield from usual_tasks
     elif incident.status == "resolved":
-        yield f"Find out what led to the {plain(cause_words(cause), 120)}, and fix it permanently."
+        yield f"Find out {plain(_open_question(cause), 160)}, and fix it permanently."
 
 
 def _prevention_task(defect: Defect) -> Iterator[str]:
@@ -59,3 +60,8 @@ def _open_question_task(diagnosis: Diagnosis, record: IncidentRecord) -> Iterato
     question = current_wording(diagnosis.next_question)
     if question and (diagnosis.cause is not None or incident_times(record).handed_over_at):
         yield f"Answer: {plain(question, 200)}" if question.endswith("?") else plain_sentence(question, 200)
+
+
+def _open_question(cause: Hypothesis) -> str:
+    # The ID of a task is derived from its text, so a kind of fault keeps its words whatever the title is.
+    return f"why {hypothesis_title(cause)}" if cause.fault == "unknown" else f"what led to the {cause_words(cause)}"

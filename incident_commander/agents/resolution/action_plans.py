@@ -10,7 +10,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import FaultKind, Hypothesis
 from ...domain.plan import Action, ActionName, Argument, Plan
 from ...domain.telemetry import Change, Observations
-from ...domain.texts.fault_texts import hypothesis_phrase
+from ...domain.texts.titles import hypothesis_title
 from ..cures import why_useless
 from ..plan_warnings import releases_after, with_warnings
 from ..signs import Signs
@@ -119,7 +119,7 @@ def _why_no_restart(cause: Hypothesis, context: PlanningContext) -> str:
     """Explain why a restart would not help in this case, or return an empty string if it could."""
     likely_cause = context.diagnosis.cause
     if likely_cause is not None and likely_cause != cause:
-        return f"The likely cause is {hypothesis_phrase(likely_cause)}."
+        return f"The likely cause is that {hypothesis_title(likely_cause)}."
     signs = context.signs.get(cause.service)
     if signs is None:
         return ""

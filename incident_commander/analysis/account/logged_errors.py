@@ -58,7 +58,7 @@ class FrequentError:
             return None
         line_start = self.text.rfind("\n", 0, match.start()) + 1
         line = self.text[line_start:].partition("\n")[0]
-        return excerpt_of(line, match.start() - line_start)
+        return excerpt_of(line, match.start() - line_start, match.end() - line_start)
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from pydantic import field_validator
 from ...domain.base import Value
 from ...domain.files.toml import load_toml
 from ...domain.findings import FaultKind
-from ..defects.detected import MAX_TITLE_WORDS
+from ...domain.texts.title_limit import MAX_TITLE_WORDS
 from ..meaning.observation_kinds import observation_kinds
 
 _TITLE_PLACEHOLDERS = {

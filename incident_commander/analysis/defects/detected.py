@@ -34,8 +34,6 @@ LATENT = 0.3
 MAX_LISTED_SERVICES = 50
 """The maximum number of affected services in a stored defect, which limits its size when a whole cluster fails."""
 
-MAX_TITLE_WORDS = 12
-"""The maximum length of a title, which must fit into a heading or the subject of a message."""
 
 PodValue = Literal[
     "memory limit",

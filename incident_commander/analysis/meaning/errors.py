@@ -14,9 +14,13 @@ MAX_HEAD_CHARACTERS = 700
 MAX_TAIL_CHARACTERS = 400
 """How much of the end of a long message is read. A Python stack trace has its reason there."""
 MAX_EXCERPT_CHARACTERS = 170
-"""The length of a quotation, which must fit into a notification."""
+"""The usual length of a quotation, which must fit into a notification. The reason and its address may exceed it."""
 MAX_CHARACTERS_BEFORE_REASON = 90
 """How much of a shortened quotation may come before the reason, so that the reason is not cut off."""
+MIN_CHARACTERS_AFTER_REASON = 80
+"""How much of a shortened quotation follows the reason, because the name of what failed usually comes next."""
+MAX_WORD_CHARACTERS = 200
+"""The length up to which a word, such as a path or an ARN, is completed when a quotation is shortened."""
 MAX_HEDGE_DISTANCE_CHARACTERS = 30
 """A word such as "perhaps" refers to a reason only if it comes this shortly before it."""
 MIN_SPECIFIC_WEIGHT = 0.5
@@ -32,6 +36,12 @@ _HEADER = re.compile(
     r"^(?:Caused by: |.{0,120}?\b(?:(?i:error|warn(?:ing)?)|FATAL|INFO|LOG)\b[\]: -]+(?:[\d#]+: \*\d+ )?)"
 )
 """Matches the start of a line up to its level, which usually holds the time and the logger."""
+_REST_OF_WORD = re.compile(rf"\S{{0,{MAX_WORD_CHARACTERS}}}")
+_ENDPOINT = re.compile(
+    r"""(?<![^\s"'=(\[])(?:\w+[:=] ?"?)?(?:[a-z]+://)?"""  # the name of the field and the scheme, if there are any
+    r"(?:(?:[a-z][\w.-]*|\d+(?:\.\d+){3}|\[[\da-f:]+\]):\d{2,5}\b(?![^\s/]*@)|unix:/[\w./-]+|port \d+)"
+)
+"""Matches a port with its host, or a socket. What precedes an `@` is a password rather than a port."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +90,7 @@ def parse_error(text: str, *, is_routine: bool = False) -> ParsedError | None:
             kind=matcher.kind,
             is_vague=matcher.is_vague or is_hedged,
             line=line,
-            excerpt=excerpt_of(line, match.start() - line_start),
+            excerpt=excerpt_of(line, match.start() - line_start, match.end() - line_start),
         )
     return None
 
@@ -95,14 +105,24 @@ def fault_in(text: str) -> FaultKind | None:
     return faults[-1] if faults else None
 
 
-def excerpt_of(line: str, at: int = 0) -> str:
-    """Return the part of a line around a position, without the line's level and logger."""
-    excerpt = line[_excerpt_start(line, at) :].partition("\n")[0]
-    if len(excerpt) <= MAX_EXCERPT_CHARACTERS:
-        return excerpt
-    shortened = excerpt[:MAX_EXCERPT_CHARACTERS]
-    whole_words = shortened.rpartition(" ")[0]
-    return f"{whole_words or shortened}…"
+def excerpt_of(line: str, reason_start: int = 0, reason_end: int = 0) -> str:
+    """Return the part of a line around the reason that it gives, without the line's level and logger.
+
+    A shortened line keeps the reason, the words that follow it, and the first address and port after it.
+    """
+    start = _excerpt_start(line, reason_start)
+    line = line[:start] + line[start:].partition("\n")[0]
+    shortest_end = max(start + MAX_EXCERPT_CHARACTERS, reason_end + MIN_CHARACTERS_AFTER_REASON)
+    rest_of_word = _REST_OF_WORD.match(line, shortest_end)
+    end = rest_of_word.end() if rest_of_word else shortest_end
+    if end >= len(line):
+        return line[start:]
+    endpoint = _ENDPOINT.search(line, reason_end, reason_end + MAX_HEAD_CHARACTERS)
+    if endpoint is None or endpoint.end() <= end:
+        return f"{line[start:end]}…"
+    if endpoint.start() <= end:
+        return f"{line[start : endpoint.end()]}…"
+    return f"{line[start:end]} … {endpoint[0]}…"
 
 
 def _excerpt_start(line: str, reason_at: int) -> int:

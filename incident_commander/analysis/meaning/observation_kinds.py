@@ -11,6 +11,7 @@ from pydantic import Field
 from ...domain.base import Value
 from ...domain.files.toml import load_toml
 from ...domain.findings import FaultKind
+from ...domain.texts.title_limit import TitleTemplate
 
 CONNECTING = frozenset(("refused", "unreachable", "timed_out", "unavailable"))
 """The kinds that say that a dependency did not answer, but not why."""
@@ -35,7 +36,7 @@ SIDE_EFFECTS = frozenset(("idle", "error", "new_message", "demand", "abandoned")
 class ObservationKind(Value):
     """One kind of observation. `observation_kinds.toml` explains the fields."""
 
-    statement: str
+    statement: TitleTemplate
     weight: float = Field(gt=0)
     about: Literal["self", "peer", "database", "cache", "dns"] = "self"
     is_effect: bool = False

@@ -4,17 +4,16 @@ from collections import defaultdict
 
 from ...domain.base import ServiceName
 from ...domain.findings import ChangedMetric, Defect, Diagnosis, Location
+from ...domain.texts.titles import MIN_LEAD_PROBABILITY, diagnosis_title
 from ..logs.database_findings import with_database_findings
 from ..weights import says
 from .confidence import Confidence
 from .context import CauseContext
-from .headline import headline
+from .headline import Statement, statement_of
 from .next_step import next_steps
 from .ranking import Ranking
 from .reading import IncidentReading
 
-_MIN_MENTIONED_PROBABILITY = 0.1
-"""The probability at which an unproven cause is worth mentioning as a lead."""
 _MAX_HYPOTHESES = 5
 _MAX_SIDE_NOTES = 20
 _MAX_CHANGED_METRICS = 10
@@ -26,10 +25,16 @@ _MAX_CHANGED_METRICS_OF_OTHERS = 4
 def explain(ranking: Ranking, confidence: Confidence, context: CauseContext) -> Diagnosis:
     """Return the diagnosis."""
     reading = context.reading
-    return Diagnosis(
+    leading = _leading_statement(ranking, context)
+    statement = confidence.false_alarm.statement if confidence.false_alarm else leading
+    first = [each.updated({"title": leading.title}) for each in ranking.hypotheses[:1]]
+    hypotheses = (*first, *ranking.hypotheses[1:_MAX_HYPOTHESES])
+    diagnosis = Diagnosis(
         verdict=confidence.verdict,
-        headline=_headline(ranking, confidence, context),
-        hypotheses=with_database_findings(ranking.hypotheses[:_MAX_HYPOTHESES], reading.telemetry, reading.alerting),
+        title=statement.title if confidence.false_alarm else "",
+        quotations=statement.quotations,
+        headline=statement.headline,
+        hypotheses=with_database_findings(hypotheses, reading.telemetry, reading.alerting),
         location=_location(ranking, confidence),
         has_path=ranking.link == "known",
         first_failing=None if confidence.false_alarm else ranking.first_failing,
@@ -39,14 +44,13 @@ def explain(ranking: Ranking, confidence: Confidence, context: CauseContext) -> 
         also_changed=_changed_metrics(reading, ranking.first_failing),
         side_notes=_unsuspected_defects(reading, ranking),
     )
+    return diagnosis.updated({"title": diagnosis_title(diagnosis)})
 
 
-def _headline(ranking: Ranking, confidence: Confidence, context: CauseContext) -> str:
-    if confidence.false_alarm:
-        return confidence.false_alarm.reason
-    if ranking.top is None or ranking.service_probability < _MIN_MENTIONED_PROBABILITY:
-        return ""
-    return headline(ranking.top, context)
+def _leading_statement(ranking: Ranking, context: CauseContext) -> Statement:
+    if ranking.top is None or ranking.service_probability < MIN_LEAD_PROBABILITY:
+        return Statement()
+    return statement_of(ranking.top, context)
 
 
 def _location(ranking: Ranking, confidence: Confidence) -> Location | None:
@@ -77,6 +81,6 @@ def _changed_metrics(reading: IncidentReading, suspect: ServiceName | None) -> t
 
 def _unsuspected_defects(reading: IncidentReading, ranking: Ranking) -> tuple[Defect, ...]:
     suspected = [
-        each.defect for each in ranking.hypotheses if each.rank == 1 or each.probability >= _MIN_MENTIONED_PROBABILITY
+        each.defect for each in ranking.hypotheses if each.rank == 1 or each.probability >= MIN_LEAD_PROBABILITY
     ]
     return tuple(each.stored for each in reading.defects if each.stored not in suspected)[:_MAX_SIDE_NOTES]

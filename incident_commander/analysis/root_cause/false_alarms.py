@@ -2,9 +2,11 @@
 
 from dataclasses import dataclass, replace
 
+from ...domain.texts.title_limit import first_that_fits
 from ..observations import Observation
 from ..words import quoted
 from .context import CauseContext
+from .headline import Statement
 from .reading import IncidentReading
 from .requirements import has_evidence_for
 
@@ -17,9 +19,9 @@ _MAX_ALERT_NAME_LENGTH = 80
 
 @dataclass(frozen=True, slots=True)
 class FalseAlarm:
-    """Why the alerts are misleading, as a clause, and what to check, as a sentence."""
+    """Why the alerts are misleading, and what to check, as a sentence."""
 
-    reason: str
+    statement: Statement
     next_step: str
 
 
@@ -34,8 +36,10 @@ def _wrong_threshold(reading: IncidentReading) -> FalseAlarm | None:
     if not all(each.is_steady for each in reading.alerts):
         return None
     rule = quoted(reading.alerts[0].alert.name, _MAX_ALERT_NAME_LENGTH)
+    title = "the threshold of the alert rule may be wrong"
+    quotation = f"the value that the rule {rule} watches has not changed"
     return FalseAlarm(
-        f"the threshold of the alert rule {rule} may be wrong, because the value that it watches has not changed",
+        Statement(title, (quotation,), f"{title}: {quotation}"),
         "Check the alert's threshold. Nothing explains the alert, and the value that it watches has not changed.",
     )
 
@@ -51,8 +55,9 @@ def _lost_exporter(reading: IncidentReading) -> FalseAlarm | None:
         return None
     denied_logins = [each for each in reading.observations if each.kind == "monitoring_denied"]
     cited = denied_logins[0] if denied_logins else replace(lost_contacts[0], kind="unmonitored")
+    title = first_that_fits(f"users seem unaffected, but {cited.claim}", "the alert may be misleading")
     return FalseAlarm(
-        f"users do not seem to be affected, but {cited.claim}: {cited.what}",
+        Statement(title, (cited.what,), f"{title}: {cited.what}"),
         "Check that the service is running, and that its exporter can reach it and log in.",
     )
 

@@ -1,8 +1,11 @@
-"""States the observation that a hypothesis rests on."""
+"""Gives a hypothesis its title, and quotes the observations that it rests on."""
+
+from dataclasses import dataclass
 
 from ...domain.findings import Evidence, Hypothesis
 from ...domain.telemetry import Signal
-from ...domain.texts.fault_texts import cause_words
+from ...domain.texts.title_limit import first_that_fits, fits_title
+from ...domain.texts.titles import UNCONFIRMED, hypothesis_title
 from ...domain.texts.wording import listed
 from ..observations import Observation
 from .context import CauseContext
@@ -26,30 +29,41 @@ _INDIRECT_RULES = frozenset(("fails_by_itself", "origin_of_excess"))
 """The rules whose evidence is a conclusion. A measurement is quoted in preference to it."""
 
 
-def headline(hypothesis: Hypothesis, context: CauseContext) -> str:
-    """Return the observation behind a hypothesis as a clause, or an empty string if there is only an alert."""
+@dataclass(frozen=True, slots=True)
+class Statement:
+    """What a diagnosis says, in the forms that `Diagnosis` describes. The headline joins the other two."""
+
+    title: str = ""
+    quotations: tuple[str, ...] = ()
+    headline: str = ""
+
+
+def statement_of(hypothesis: Hypothesis, context: CauseContext) -> Statement:
+    """Return what a hypothesis states. If it rests on nothing but an alert, the statement has only a title."""
+    title = hypothesis_title(hypothesis)
     if hypothesis.defect is not None:
-        return hypothesis.defect.what.removesuffix(".")
+        description = hypothesis.defect.what.removesuffix(".")
+        return Statement(title, (description,), description)
     if state := state_behind(hypothesis, context):
         return _from_state(hypothesis, state, context)
     evidence = _best_evidence(hypothesis)
     if evidence is None:
-        return ""
+        return Statement(title)
     quotation = _as_clause(evidence.what, hypothesis.service)
-    if hypothesis.fault == "unknown":
-        return f"the problem is at or behind {hypothesis.service}: {quotation}"
-    return f"{cause_words(hypothesis)}: {quotation}"
+    return Statement(title, (quotation,), f"{title}: {quotation}")
 
 
-def _from_state(hypothesis: Hypothesis, state: State, context: CauseContext) -> str:
+def _from_state(hypothesis: Hypothesis, state: State, context: CauseContext) -> Statement:
     main, second = state.main, _second_observation(state)
-    statement = main.claim + (_TRIGGER_PHRASES.get(second.kind, "") if second else "")
+    claim = main.claim + (_TRIGGER_PHRASES.get(second.kind, "") if second else "")
+    has_room_for_trigger = fits_title(f"{UNCONFIRMED} {claim}")
+    title = claim if has_room_for_trigger else first_that_fits(main.claim, hypothesis_title(hypothesis))
     if main.is_effect and hypothesis.fault == "unknown" and not context.walk.ends_at(main.about):
-        statement += f", so the problem is at or behind {main.about}"
-    quotations = dict.fromkeys(each.what for each in (main, second) if each)
+        claim += f", so the problem is at or behind {main.about}"
+    quotations = tuple(dict.fromkeys(each.what for each in (main, second) if each))
     affected = sorted(context.reading.alerted - {main.about}) if context.walk.reaches(main.about) else []
     impact = f"; this affects {listed(affected[:_MAX_AFFECTED_SERVICES])}" if affected else ""
-    return f"{statement}: {', and '.join(quotations)}{impact}"
+    return Statement(title, quotations, f"{claim}: {', and '.join(quotations)}{impact}")
 
 
 def _second_observation(state: State) -> Observation | None:

@@ -9,7 +9,9 @@ from ...domain.record import IncidentRecord
 from ...domain.telemetry import Gap
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import changed_text, place_text
+from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import disagreement_text, headline_text
+from ...domain.texts.titles import diagnosis_quotations, diagnosis_title
 
 _NOTES = 20
 
@@ -25,7 +27,8 @@ class Findings(Value):
 class Explanation(Value):
     """An incident in words. `evidence` and `against` are about `suspect`, which is not the cause if inconclusive.
 
-    `observed` is the observation that the diagnosis rests on.
+    `title` is the result in a few words, and `quotations` are the measurements or log lines that it rests on.
+    `observed` has both in one clause. If the cause is not known, `missing_data` says what could not be read.
     `failing` identifies the service at fault when the cause is not known. `also_changed` has the metrics of the
     suspected services that changed when the problem began. `defect` says what exactly is wrong in a Kubernetes
     cluster, with a command for a person to review and run. `side_notes` are defects that do not explain the incident.
@@ -38,6 +41,9 @@ class Explanation(Value):
     simulated: bool
     status_reason: str
     verdict: str
+    title: str = ""
+    quotations: tuple[str, ...] = ()
+    missing_data: str = ""
     cause: str
     observed: str = ""
     defect: Defect | None
@@ -71,7 +77,10 @@ def explanation_of(record: IncidentRecord) -> Explanation:
         simulated=record.incident.traits.simulated,
         status_reason=record.status_reason,
         verdict=diagnosis.verdict if record.diagnosis else "not diagnosed yet",
-        cause=f"{diagnosis.cause.service}: {text.words(diagnosis.cause.fault)}" if diagnosis.cause else "",
+        title=diagnosis_title(diagnosis) if record.diagnosis else "",
+        quotations=diagnosis_quotations(diagnosis),
+        missing_data=missing_data(diagnosis),
+        cause=_cause(diagnosis),
         observed=diagnosis.headline,
         defect=diagnosis.defect,
         failing=place_text(diagnosis.place, ended=record.incident.ended_at is not None) if diagnosis.place else "",
@@ -92,3 +101,10 @@ def explanation_of(record: IncidentRecord) -> Explanation:
         model_disagreement=disagreement_text(opinion),
         model_conclusion=standing.conclusion if standing else None,
     )
+
+
+def _cause(diagnosis: Diagnosis) -> str:
+    """Return the service and the kind of fault. The title stands in if no kind of fault fits the cause."""
+    if (cause := diagnosis.cause) is None:
+        return ""
+    return f"{cause.service}: {diagnosis_title(diagnosis) if cause.fault == 'unknown' else text.words(cause.fault)}"

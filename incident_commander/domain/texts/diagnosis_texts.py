@@ -1,14 +1,24 @@
-"""Describes a diagnosis's failing service and changed metrics. These details are useful when the cause is unknown."""
+"""Puts a diagnosis into sentences: its cause or lead, its quotations, the failing service and the changed metrics."""
 
-from ..findings import ChangedMetric, Diagnosis, Hypothesis, Location
+from ..findings import ChangedMetric, Diagnosis, Location
 from . import wording as text
-from .fault_texts import cause_words
+from .fault_texts import fault_text
+from .missing_data import missing_data
+from .titles import (
+    NO_CAUSE_FOUND,
+    UNCONFIRMED,
+    best_guess,
+    capitalised_title,
+    diagnosis_quotations,
+    diagnosis_title,
+    lead_title,
+)
 
 CHECK_THE_ALERT = "Check the alert's query and recent deployments."
 """The suggested next step when the alert is the only evidence."""
 ONLY_A_TEST = "This is a test alert, so it is not investigated. It resolves automatically."
-_LEAST_GUESS = 0.2
-"""The minimum probability at which an unconfirmed cause is mentioned as the best guess."""
+_MAX_LINE_CHARACTERS = 1200
+"""A limit for absurd input only. The analysis has already shortened each quotation around its decisive part."""
 
 
 def place_text(place: Location, *, ended: bool = False) -> str:
@@ -20,42 +30,48 @@ def place_text(place: Location, *, ended: bool = False) -> str:
     return f"{place.service} {verb} failing ({text.share(place.probability)} confidence); the reason is not known"
 
 
-def cause_statement(diagnosis: Diagnosis) -> str:
-    """Return the cause as a clause, in the words that messages, pages and the postmortem all use.
-
-    It is empty if the diagnosis has no cause. The result contains untrusted input and is not escaped.
-    """
-    if (cause := diagnosis.cause) is None:
-        return ""
-    return diagnosis.headline or (cause.defect.what.removesuffix(".") if cause.defect else cause_words(cause))
-
-
-def lead_statement(diagnosis: Diagnosis) -> str:
-    """Return the main observation of a diagnosis without a cause as a sentence, or an empty string."""
-    if diagnosis.cause is not None or not diagnosis.headline:
-        return ""
-    return (
-        f"{'Best lead' if diagnosis.has_path else 'Best lead, with no known link to the alert'}: {diagnosis.headline}."
-    )
-
-
-def best_guess(diagnosis: Diagnosis) -> Hypothesis | None:
-    """Return the most likely cause, if it is likely enough to be worth mentioning."""
-    closest = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
-    return closest if closest and closest.fault != "unknown" and closest.probability >= _LEAST_GUESS else None
-
-
 def finding_statement(diagnosis: Diagnosis) -> str:
-    """State the cause, the best lead or the best guess, as messages, pages and the postmortem all do.
+    """State the cause with its probability, or else the best lead, in sentences without quotations.
 
-    It is empty if there is none of these. The result contains untrusted input and is not escaped.
+    It is empty if there is neither. The result contains untrusted input and is not escaped.
     """
+    title = diagnosis_title(diagnosis)
     if cause := diagnosis.cause:
-        return f"{text.one_line(cause_statement(diagnosis), 500)} ({text.share(cause.probability)} confidence)"
-    if diagnosis.headline:
-        return text.one_line(lead_statement(diagnosis), 500)
-    guess = best_guess(diagnosis)
-    return f"Best guess: {cause_words(guess)} ({text.share(guess.probability)})" if guess else ""
+        return f"{text.one_line(title, _MAX_LINE_CHARACTERS)} ({text.share(cause.probability)} confidence)."
+    if diagnosis.place:
+        title = lead_title(diagnosis) if has_finding(diagnosis) else ""
+    if title in ("", NO_CAUSE_FOUND):
+        return ""
+    is_unlinked = title.startswith(UNCONFIRMED) and not diagnosis.has_path
+    link = " It has no known link to the alert." if is_unlinked else ""
+    return text.as_sentence(text.one_line(title, _MAX_LINE_CHARACTERS)) + link
+
+
+def has_finding(diagnosis: Diagnosis) -> bool:
+    """Return whether a diagnosis says more than the alert does."""
+    return bool(diagnosis.cause or diagnosis.headline or best_guess(diagnosis))
+
+
+def quotation_lines(diagnosis: Diagnosis) -> tuple[str, ...]:
+    """Return the quotations of a diagnosis, each as one printable line. They are not escaped."""
+    return tuple(text.one_line(each, _MAX_LINE_CHARACTERS) for each in diagnosis_quotations(diagnosis))
+
+
+def evidence_statement(diagnosis: Diagnosis) -> str:
+    """Return the quotations as a sentence that follows the title, or an empty string. It is not escaped."""
+    quotations = quotation_lines(diagnosis)
+    return text.full_stop(f"Evidence: {', and '.join(quotations)}") if quotations else ""
+
+
+def diagnosis_paragraph(diagnosis: Diagnosis) -> str:
+    """Return the title, the quotations and the missing data, for a team's channel. The result is not escaped.
+
+    The quotations of a confidential cause are omitted.
+    """
+    is_confidential = diagnosis.cause is not None and fault_text(diagnosis.cause.fault).withheld != ""
+    title = text.one_line(capitalised_title(diagnosis), _MAX_LINE_CHARACTERS)
+    evidence = "" if is_confidential else evidence_statement(diagnosis)
+    return text.paragraph(f"{title}.", evidence, missing_data(diagnosis))
 
 
 def changed_subject(changed: ChangedMetric) -> str:

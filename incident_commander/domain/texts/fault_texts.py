@@ -8,6 +8,7 @@ from pydantic import TypeAdapter
 from ..base import Value
 from ..files.toml import read_toml
 from ..findings import Defect, FaultKind
+from .title_limit import TitleTemplate
 
 
 class FaultText(Value):
@@ -16,6 +17,7 @@ class FaultText(Value):
     `fault_texts.toml` explains each field, and a field is empty if it does not apply.
     """
 
+    title: TitleTemplate
     cause: str
     next_step: str
     prevention: str = ""
@@ -31,6 +33,11 @@ _TEXTS = TypeAdapter(dict[FaultKind, FaultText]).validate_python(
 
 def fault_text(fault: FaultKind) -> FaultText:
     return _TEXTS[fault]
+
+
+def fault_title(fault: FaultKind, service: str) -> str:
+    """State a kind of fault in a clause, such as `orders is leaking memory`."""
+    return _TEXTS[fault].title.replace("SERVICE", service)
 
 
 def cause_phrase(fault: FaultKind, service: str) -> str:
@@ -50,6 +57,7 @@ class _Suspected(Protocol):
 def hypothesis_phrase(cause: _Suspected) -> str:
     """Describe a hypothesis as `cause_phrase` does.
 
+    Use `titles.py` for the cause of a diagnosis, which may be known although its kind of fault is `unknown`.
     For a failed Kubernetes node, the phrase refers to the node instead of a service.
     """
     is_node = cause.fault == "node_failure" and cause.defect is not None

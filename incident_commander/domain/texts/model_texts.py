@@ -5,7 +5,8 @@ from collections.abc import Sequence
 from ..base import ServiceName
 from ..model_investigation import Conclusion, SuggestedCause
 from ..model_opinion import ModelOpinion
-from .fault_texts import cause_phrase, hypothesis_phrase
+from .fault_texts import cause_phrase
+from .titles import hypothesis_title
 from .wording import share
 
 UNNAMED = ServiceName("a component without telemetry")
@@ -65,6 +66,5 @@ def disagreement_text(opinion: ModelOpinion | None) -> str:
     """State the agents' cause and the model's conclusion, or return an empty string if they do not disagree."""
     if opinion is None or (cause := opinion.disputed) is None:
         return ""
-    return (
-        f"The agents found {hypothesis_phrase(cause)} ({share(cause.probability)} confidence). {opinion_text(opinion)}"
-    )
+    found = f"The agents found that {hypothesis_title(cause)} ({share(cause.probability)} confidence)."
+    return f"{found} {opinion_text(opinion)}"

@@ -64,6 +64,11 @@ def full_stop(clause: str) -> str:
     return clause if not clause or clause.endswith((".", "?", "!", "…")) else f"{clause}."
 
 
+def paragraph(*sentences: str) -> str:
+    """Join the sentences that are not empty."""
+    return " ".join(filter(None, sentences))
+
+
 def listed(names: Sequence[str]) -> str:
     """Join names into a list such as `checkout, cart and search`."""
     return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))

@@ -83,7 +83,7 @@ class Escalations:
             changes = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), 1)
             found = IncidentRecord(incident, await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)).diagnosis
         why = str(changes[0].payload["reason"]) if changes else ""
-        return escalation(incident, why, self._page, found.defect if found else None)
+        return escalation(incident, why, self._page, found)
 
     async def _record(self, incidents: Sequence[Incident], window: _Window, thread: Posted | None = None) -> None:
         async with self._database.write() as unit:

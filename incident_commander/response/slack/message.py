@@ -7,11 +7,12 @@ from typing import Literal
 from pydantic import BaseModel, Field, JsonValue, ValidationError
 
 from ...domain.base import Digest, IncidentId, JsonObject
-from ...domain.findings import Defect
+from ...domain.findings import Diagnosis
 from ...domain.incident import Incident
 from ...domain.model_opinion import ModelOpinion
 from ...domain.questions import Exchange
 from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import diagnosis_paragraph
 from ...domain.texts.model_texts import disagreement_text, opinion_text
 from ...domain.texts.wording import one_line
 from ...paging.channels.message import NO_COMMAND
@@ -60,7 +61,7 @@ def question(asked: PendingApproval, page: str) -> JsonObject:
     """
     facts = (
         ("What", asked.text),
-        ("Root cause", one_line(asked.defect, LONGEST_SENTENCE)),
+        ("Root cause", asked.cause or asked.defect),
         ("The agents and the model disagree", "" if asked.disagreement in asked.reason else asked.disagreement),
         ("Why", asked.rationale),
         ("Why approval is needed", asked.reason),
@@ -83,14 +84,14 @@ def question(asked: PendingApproval, page: str) -> JsonObject:
     return {"text": f"{kind} requested: {_escaped(asked.text)}", "blocks": blocks}
 
 
-def escalation(incident: Incident, why: str, page: str, defect: Defect | None = None) -> JsonObject:
+def escalation(incident: Incident, why: str, page: str, diagnosis: Diagnosis | None = None) -> JsonObject:
     """Build the Slack message for an incident that needs a person, with buttons to acknowledge and to close it."""
     subject = one_line(f"Needs you: {incident.title}", HEADER_CHARACTERS)
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain("Needs you")},
         _link(page, incident.id, incident.title, incident.severity),
         *([_section(f"*Why*\n{_escaped(why)}")] if why else []),
-        *(_defect(defect) if defect else ()),
+        *(_diagnosis(diagnosis) if diagnosis else ()),
         _reason_field("close"),
         {
             "type": "actions",
@@ -251,11 +252,12 @@ def _buttons(asked: PendingApproval) -> list[JsonValue]:
     ]
 
 
-def _defect(defect: Defect) -> Iterator[JsonValue]:
-    for name, said in (("Root cause", defect.what), ("Fix", defect.fix)):
-        yield _section(f"*{name}*\n{_escaped(one_line(said, LONGEST_SENTENCE))}")
-    if defect.command:
-        yield _command(defect.command)
+def _diagnosis(diagnosis: Diagnosis) -> Iterator[JsonValue]:
+    yield _section(f"*Root cause*\n{_escaped(diagnosis_paragraph(diagnosis))}")
+    if defect := diagnosis.defect:
+        yield _section(f"*Fix*\n{_escaped(one_line(defect.fix, LONGEST_SENTENCE))}")
+        if defect.command:
+            yield _command(defect.command)
 
 
 def _command(command: str) -> JsonValue:

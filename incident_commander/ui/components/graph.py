@@ -18,4 +18,10 @@ def service_graph(graph: TopologyView) -> rx.Component:
 
 def graph_node(node: Node) -> rx.Component:
     place = {"--x": f"{node.x}%", "--y": f"{node.y}%"}
-    return rx.el.li(rx.el.strong(node.name), rx.el.span(node.note), title=node.name, data_role=node.role, style=place)
+    return rx.el.li(
+        rx.el.strong(node.name),
+        rx.el.span(node.note, title=node.note),
+        title=node.name,
+        data_role=node.role,
+        style=place,
+    )

@@ -7,7 +7,8 @@ from itertools import pairwise
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import place_text
-from ...domain.texts.fault_texts import cause_words
+from ...domain.texts.missing_data import missing_data
+from ...domain.texts.titles import capitalised_title, diagnosis_title
 from ...replay.recording import Recording
 from ...views.charts import HEIGHT, WIDTH
 from .assumptions import INCIDENTS, REVENUE, as_shipped, at_revenue, in_force, rows
@@ -157,14 +158,16 @@ def _cause(record: IncidentRecord | None) -> Slide | None:
     if diagnosis is None or not diagnosis.hypotheses:
         return None
     lead = diagnosis.cause or diagnosis.hypotheses[0]
-    verdict = f"Root cause ({diagnosis.verdict})" if diagnosis.cause else "No root cause found; the most likely one"
-    title = f"{verdict}: {cause_words(lead)} ({text.share(lead.probability)})"
+    title = place_text(diagnosis.place) if diagnosis.place else capitalised_title(diagnosis)
+    if diagnosis.cause:
+        title = f"Root cause ({diagnosis.verdict}): {diagnosis_title(diagnosis)} ({text.share(lead.probability)})"
+    basis = f"{_SIMULATED} The real agents made this diagnosis without knowing the true cause."
     against = [["against", each.signal, each.what] for each in lead.against[:2]]
     return {
         "kind": "cause",
-        "title": place_text(diagnosis.place) if diagnosis.place else title,
+        "title": title,
         "rows": [["for", each.signal, each.what] for each in lead.evidence[: _LINES - len(against)]] + against,
-        "basis": f"{_SIMULATED} The real agents made this diagnosis without knowing the true cause.",
+        "basis": text.paragraph(missing_data(diagnosis), basis),
     }
 
 

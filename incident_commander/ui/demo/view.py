@@ -7,6 +7,8 @@ from ...domain.base import Value
 from ...domain.plan import Action
 from ...domain.practice import TrueCause
 from ...domain.texts import wording as text
+from ...domain.texts.missing_data import missing_data
+from ...domain.texts.titles import diagnosis_title
 from ...replay.recording import Recording
 from ..components.charts import ChartView, Series, Tone, draw
 from .frames import CourseName, Played
@@ -174,17 +176,21 @@ def _unbroken(seconds: float) -> str:
     return text.duration(seconds).replace(" ", "\N{NO-BREAK SPACE}")
 
 
+def _diagnosis_sentences(recording: Recording) -> str:
+    diagnosis = recording.record.diagnosis if recording.record else None
+    if diagnosis and diagnosis.cause:
+        judgement = "correct" if recording.report.root_cause.correct else "wrong"
+        return f"The agents' diagnosis was {judgement}: {diagnosis_title(diagnosis)}."
+    said = "The agents did not identify a root cause."
+    if diagnosis and (place := diagnosis.place):
+        said = f"The agents traced the problem to {place.service}, but did not find out why it failed."
+    return text.paragraph(said, missing_data(diagnosis))
+
+
 def _ending(recording: Recording) -> Ending:
     report, answer = recording.report, recording.answer
     tone, title = _judgement(recording)
-    cause = report.root_cause
-    if recording.record and recording.record.diagnosis and (place := recording.record.diagnosis.place):
-        named = f"The agents traced the problem to {place.service}, but did not find out why it failed."
-    elif cause.service is None:
-        named = "The agents did not identify a root cause."
-    else:
-        found = f"{text.words(cause.fault or 'an unknown fault')} in {cause.service}"
-        named = f"The agents' diagnosis was {'correct' if cause.correct else 'wrong'}: {found}."
+    named = _diagnosis_sentences(recording)
     chosen = recording.record.chosen if recording.record else None
     if report.plan.executed and chosen is not None:
         fixes = "fixes" if report.plan.acceptable else "does not fix"

@@ -61,11 +61,14 @@ def hypotheses() -> rx.Component:
 
 
 def _hypothesis(row: HypothesisRow) -> rx.Component:
+    kind_of_fault = rx.fragment(rx.el.strong(row.service), ": ", rx.el.span(row.fault))
     return rx.el.li(
         rx.el.details(
             rx.el.summary(
                 rx.el.span(row.rank, class_name="rank"),
-                rx.el.span(rx.el.strong(row.service), ": ", rx.el.span(row.fault), class_name="hypothesis-what"),
+                rx.el.span(
+                    rx.cond(row.title != "", rx.el.strong(row.title), kind_of_fault), class_name="hypothesis-what"
+                ),
                 rx.el.span(row.probability_text, class_name="number"),
                 rx.el.meter(value=row.probability, min=0, max=1, aria_label="Probability"),
                 rx.el.span(row.counts, class_name="muted"),

@@ -70,7 +70,9 @@ def _answers() -> rx.Component:
     needed = rx.fragment(answers.needed, model_step, rx.cond(answers.fix == "", fix_command), links(answers.links))
     cause = rx.fragment(
         rx.el.strong(rx.cond(answers.headline != "", answers.headline, answers.what)),
+        rx.foreach(answers.quotations, lambda quotation: rx.el.p(quotation, class_name="quotation")),
         rx.cond(answers.other_opinion != "", rx.el.p(answers.other_opinion, id="other-opinion")),
+        rx.cond(answers.missing != "", rx.el.p(answers.missing, id="missing-data")),
         cause_controls(),
     )
     return rx.el.section(

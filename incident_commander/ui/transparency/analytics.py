@@ -105,7 +105,7 @@ def _signals() -> rx.Component:
             shown.signals,
             rx.el.div(
                 rx.el.p(
-                    "The total weight for and against ",
+                    "The total weight for and against the hypothesis that ",
                     rx.el.strong(shown.leading),
                     ", with the number of observations.",
                 ),

@@ -24,7 +24,7 @@ class Summary:
     Attributes:
         symptom: The alert's own summary. It is empty once a cause is known, to keep the card short.
         handover: Who has handed the incident over to whom and why, until it is acknowledged.
-        cause: The cause or the best guess, followed by the model's disagreement if there is one.
+        cause: The cause or the best lead with its quotations, followed by the model's disagreement or the missing data.
         next_step: The next step, or the plan if `needs_approval` is set.
         escalation: The start of the sentence about the next page, whose time is `escalates_at`.
         approval_refusal: Whom to ask, if the reader cannot approve the plan.
@@ -73,5 +73,5 @@ def _cause(record: IncidentRecord) -> str:
     opinion = record.model_opinion
     lines = cause_lines(record, opinion)
     is_headline = opinion is not None and not opinion.disagrees
-    said = " ".join(text.full_stop(line) for line in (lines[:1] if is_headline else lines) if line)
+    said = " ".join(text.full_stop(line) for line in (lines[:1] if is_headline else lines))
     return said or ("" if record.incident.ended_at else "The root cause is not known yet.")

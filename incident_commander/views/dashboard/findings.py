@@ -8,8 +8,9 @@ from ...domain.ballot import AgentName
 from ...domain.event import AgentRun, Update
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import best_guess, cause_statement, finding_statement
 from ...domain.texts.messages import some_of
+from ...domain.texts.missing_data import missing_data
+from ...domain.texts.titles import best_guess, capitalised_title, diagnosis_title
 from ...domain.texts.wording import one_line
 
 
@@ -35,8 +36,10 @@ def finding_of(name: AgentName, record: IncidentRecord) -> Finding | None:
     if runs and runs[-1].error:
         return Finding(f"Its last run failed: {runs[-1].error}", failed=True)
     found = _READERS[name](record)
-    if found and found.confidence is None and name in _BLIND and runs and not runs[0].inputs.get("metric series"):
-        return Finding(_BLIND[name], shortfall="No data", setup="metrics")
+    had_no_metrics = bool(runs) and not runs[0].inputs.get("metric series")
+    if found and found.confidence is None and had_no_metrics and name in ("diagnosis", *_BLIND):
+        # The finding of the diagnosis already says what is missing.
+        return Finding(_BLIND.get(name, found.text), shortfall="No data", setup="metrics")
     return found
 
 
@@ -54,13 +57,12 @@ def _diagnosis(record: IncidentRecord) -> Finding | None:
     if (diagnosis := record.diagnosis) is None:
         return None
     if cause := diagnosis.cause:
-        said = one_line(cause.defect.what) if cause.defect else f"Root cause: {one_line(cause_statement(diagnosis))}."
-        return Finding(said, cause.probability)
+        return Finding(f"Root cause: {one_line(diagnosis_title(diagnosis))}.", cause.probability)
+    said = text.paragraph(f"{one_line(capitalised_title(diagnosis))}.", missing_data(diagnosis))
     if place := diagnosis.place:
-        return Finding(f"{place.service} is failing; the reason is not known.", place.probability)
-    if guess := best_guess(diagnosis):
-        return Finding(text.full_stop(finding_statement(diagnosis)), guess.probability, shortfall="Not sure")
-    return Finding("The evidence does not identify a root cause.", shortfall="Not sure")
+        return Finding(said, place.probability)
+    guess = best_guess(diagnosis)
+    return Finding(said, guess.probability if guess else None, shortfall="Not sure")
 
 
 def _prediction(record: IncidentRecord) -> Finding | None:
@@ -124,7 +126,6 @@ def _confidence(name: AgentName, record: IncidentRecord) -> float | None:
 
 _BLIND: dict[AgentName, str] = {
     "detection": "There were no metrics to examine.",
-    "diagnosis": "There were no metrics, so no cause could be found.",
     "prediction": "No prediction was possible without metrics.",
 }
 _READERS: dict[AgentName, Callable[[IncidentRecord], Finding | None]] = {

@@ -8,10 +8,10 @@ from ...domain.base import IncidentId, Value
 from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.fault_texts import cause_words
+from ...domain.texts.missing_data import missing_data
 from ...paging.decisions.histories import standing
 from ...paging.decisions.upcoming import UpcomingPage, upcoming_page
-from ...paging.incident_text import cause_line, next_step, pending_handover
+from ...paging.incident_text import cause_summary, next_step, pending_handover
 from ...paging.routes.routing_file import Route
 from ...paging.silences import moment
 from ...response.snapshots import load_snapshot
@@ -111,11 +111,8 @@ class Situation:
 
 
 def _cause(record: IncidentRecord) -> str:
-    """Name the cause without the observation behind it, unless only the observation says what is wrong."""
-    cause = record.diagnosis.cause if record.diagnosis else None
-    if cause is None or cause.defect or cause.fault == "unknown":
-        return cause_line(record) or "The root cause is not known yet."
-    return f"Root cause: {cause_words(cause)} ({text.share(cause.probability)} confidence)"
+    """State the title of the diagnosis, and the missing data if the cause is not known."""
+    return text.paragraph(cause_summary(record) or "The root cause is not known yet.", missing_data(record.diagnosis))
 
 
 def _headline(incident: Incident, group: Group, count: int, handed_to: str, now: datetime) -> str:

@@ -4,11 +4,14 @@ from datetime import datetime, timedelta
 from typing import Literal
 
 from ...domain.base import Value
+from ...domain.findings import Diagnosis
 from ...domain.incident import Stage
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import MetricTrace, Snapshot
 from ...domain.texts import wording as text
+from ...domain.texts.missing_data import missing_data
 from ...domain.texts.stored_reasons import current_wording
+from ...domain.texts.titles import capitalised_title, diagnosis_title
 from ...domain.times import incident_times
 from ...practice.demo import newest_demo
 from ...response.snapshots import load_alerted
@@ -89,21 +92,18 @@ def _steps(record: IncidentRecord) -> tuple[DemoStep, ...]:
 
 def _sentence(record: IncidentRecord) -> str:
     incident, started = record.incident, record.latest("stage.started")
-    cause = record.diagnosis.cause if record.diagnosis else None
-    place = record.diagnosis.place if record.diagnosis else None
-    unsure = f"in {place.service}, but the reason is not known" if place else "not certain"
-    found = f"{text.words(cause.fault)} in {cause.service}" if cause else unsure
+    diagnosed = _diagnosed(record.diagnosis or Diagnosis(verdict="inconclusive"))
     fix = text.plan_text(record.chosen)
     if incident.ended_at is not None:
         if incident.status != "resolved":
             return f"The demo ended without a fix: {current_wording(record.status_reason).removesuffix('.')}."
         recovered_at = incident_times(record).recovered_at
         if recovered_at is None or recovered_at <= incident.began_at:
-            return f"The agents resolved the incident. Root cause: {found}."
+            return f"The agents resolved the incident. {diagnosed}"
         took = text.time_between(incident.began_at, recovered_at)
         return (
             f"The agents resolved the incident. The shop recovered {took} after the alert, in simulated time. "
-            f"Root cause: {found}."
+            f"{diagnosed}"
         )
     match started.payload["stage"] if started else "detect":
         case "detect":
@@ -111,9 +111,9 @@ def _sentence(record: IncidentRecord) -> str:
         case "diagnose":
             return "The diagnosis agent is searching metrics, logs, traces and deployments for the root cause."
         case "predict":
-            return f"The root cause is {found}. The prediction agent is estimating what fails next."
+            return f"{diagnosed} The prediction agent is estimating what fails next."
         case "propose":
-            return f"The root cause is {found}. The resolution agent is proposing fixes."
+            return f"{diagnosed} The resolution agent is proposing fixes."
         case "deliberate":
             return "Five agents are voting on the proposed fixes, each based on its own evidence."
         case "authorise":
@@ -122,6 +122,12 @@ def _sentence(record: IncidentRecord) -> str:
             return f"The fix is running: {fix}."
         case _:
             return "The fix is in place. The verification agent is checking whether the services recover."
+
+
+def _diagnosed(diagnosis: Diagnosis) -> str:
+    if diagnosis.cause:
+        return f"Root cause: {diagnosis_title(diagnosis)}."
+    return text.paragraph(f"{capitalised_title(diagnosis)}.", missing_data(diagnosis))
 
 
 def _plot(record: IncidentRecord, trace: MetricTrace) -> ChartView:

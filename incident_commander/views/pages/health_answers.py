@@ -9,8 +9,10 @@ from ...domain.findings import Anomaly, ChangedMetric, Diagnosis
 from ...domain.model_investigation import SuggestedCause
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import place_text
+from ...domain.texts.diagnosis_texts import evidence_statement, place_text
+from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import suggested_phrase, without_untrusted_name
+from ...domain.texts.titles import diagnosis_title
 from ...domain.texts.wording import one_line
 from ..model.suggestions import is_cause_settled
 from .incident_data import IncidentData
@@ -129,7 +131,7 @@ def _state_of(service: str, data: IncidentData) -> str:
     elif found and found.cause and found.cause.service == service:
         return _cause(found, data)
     elif found and found.place and found.place.service == service:
-        return f"{place_text(found.place, ended=is_over)}."
+        return text.paragraph(f"{place_text(found.place, ended=is_over)}.", missing_data(found))
     firing = sum(count for (_, of, status), count in data.counts.items() if (of, status) == (service, "firing"))
     if firing:
         return f"{service} has {text.counted(firing, 'firing alert')}."
@@ -144,10 +146,9 @@ def _state_of(service: str, data: IncidentData) -> str:
 
 def _cause(found: Diagnosis, data: IncidentData) -> str:
     cause, verb = found.hypotheses[0], "was" if data.record.incident.ended_at else "is"
-    observed = found.headline if cause.fault == "unknown" else ""
-    what = cause.defect.what if cause.defect else observed or text.words(cause.fault)
     sure = "" if found.verdict == "confirmed" else " probably"
-    return f"The root cause {verb}{sure} in {cause.service}: {text.full_stop(what)}"
+    title = f"The root cause {verb}{sure} in {cause.service}: {diagnosis_title(found)}."
+    return text.paragraph(title, evidence_statement(found))
 
 
 def _without_findings(services: list[ServiceName], data: IncidentData) -> list[str]:

@@ -5,7 +5,7 @@ from ...domain.base import Value
 from ...domain.plan import Authorisation
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import finding_statement
+from ...domain.texts.diagnosis_texts import has_finding
 from ...domain.texts.stored_reasons import current_wording
 from ...domain.texts.wording import one_line
 from ...response.observe import has_telemetry
@@ -58,11 +58,11 @@ def obstacle(data: IncidentData) -> Obstacle | None:
 def without_telemetry(data: IncidentData) -> Obstacle:
     """Return the explanation for an incident for which the agents had no telemetry."""
     has_cause = data.record.diagnosis is not None and data.record.diagnosis.cause is not None
-    has_finding = data.record.diagnosis is not None and finding_statement(data.record.diagnosis) != ""
+    has_lead = data.record.diagnosis is not None and has_finding(data.record.diagnosis)
     unconfirmed = "the agents could not confirm the cause or propose a fix"
     if data.live is not None and has_telemetry(data.live):
         over = data.record.incident.ended_at is not None
-        result = unconfirmed if has_finding else "no cause could be found"
+        result = unconfirmed if has_lead else "no cause could be found"
         return Obstacle(
             without_cause=not has_cause,
             reason=f"No metrics were connected during the last investigation, so {result}.",
@@ -70,7 +70,7 @@ def without_telemetry(data: IncidentData) -> Obstacle:
         )
     return Obstacle(
         without_cause=not has_cause,
-        reason=f"No metrics are connected, so {unconfirmed if has_finding else 'no cause can be found'}.",
+        reason=f"No metrics are connected, so {unconfirmed if has_lead else 'no cause can be found'}.",
         remedy=f"Connect Prometheus, CloudWatch or Datadog to get {'' if has_cause else 'a root cause, '}plots and a "
         "proposed fix.",
         link="Connect metrics",

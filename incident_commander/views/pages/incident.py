@@ -10,6 +10,7 @@ from ...domain.incident import SILENCE_AFTER_CLOSE, SILENCE_AFTER_RESOLVE
 from ...domain.plan import Action, ActionName
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import evidence_statement
 from ..alerts import AlertsView, alert_rows, firing_count, rule_rows
 from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
 from ..findings import (
@@ -77,7 +78,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             lead = [row for row in hypothesis_rows(record)[:1] if row.leading or _is_located(record)]
             firing, rules = rule_rows(data.alerts, data.counts)
             defect = found.defect if found else None
-            said = defect.what if defect else None  # the answers have it, so nothing repeats it
+            said = evidence_statement(found) if found else None  # the answers have it, so nothing repeats it
             return OpsView(
                 answers=answers_view(data),
                 label=label_view(record),

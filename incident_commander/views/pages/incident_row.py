@@ -11,6 +11,7 @@ from ...domain.findings import Diagnosis
 from ...domain.incident import Incident, Stage
 from ...domain.record import IncidentRecord
 from ...domain.texts.messages import some_of
+from ...domain.texts.titles import capitalised_title
 from ...domain.times import START_KINDS, incident_times
 from ...store import Unit
 from ...store.incident_list import Group
@@ -44,8 +45,8 @@ class IncidentRow(Value):
             never counted as a real incident.
         step: The position of the agents' current step in STEPS, starting at 1. It is 0 if the agents are not at any of
             these steps.
-        summary: The model's conclusion if it is the headline or a disagreement, or else the cluster defect that causes
-            the incident, or else the text of the main alert. If `found_in` is set, this is the text that matched the
+        summary: The model's conclusion if it is the headline or a disagreement, or else the title of the incident's
+            cause, or else the text of the main alert. If `found_in` is set, this is the text that matched the
             search instead.
         found_in: The alert or field that matched the search. It is empty if the title or the services matched.
         folded: Whether the dashboard hides the row until the reader asks for the older warnings.
@@ -80,8 +81,8 @@ async def incident_rows(unit: Unit, incidents: Sequence[Incident], group: Group)
     real = (each for each in incidents if each.traits.followed_up and each.ended_at is None)
     diagnosed = [each.id for each in real if each.verdict in ("confirmed", "likely")]
     made = await unit.ledger.newest_of_each(diagnosed, "diagnosis.made") if diagnosed else ()
-    defects = {str(each.incident_id): Diagnosis.model_validate(each.payload).defect for each in made}
-    summaries = {key: _line(defect.what) for key, defect in defects.items() if defect}
+    diagnoses = {str(each.incident_id): Diagnosis.model_validate(each.payload) for each in made}
+    summaries = {key: _line(capitalised_title(found)) for key, found in diagnoses.items() if found.cause}
     summaries |= await model_conclusions(unit, incidents)
     return [row.updated({"summary": summaries.get(row.id, "")}) for row in rows]
 

@@ -6,16 +6,18 @@ from ...domain.base import Value
 from ...domain.record import IncidentRecord, impact_now
 from ...domain.risk import Risk
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import finding_statement
+from ...domain.texts.diagnosis_texts import has_finding, quotation_lines
 from ...domain.texts.messages import some_of
+from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import headline_text, opinion_text
 from ...domain.texts.stored_reasons import current_wording
+from ...domain.texts.titles import capitalised_title
 from ...domain.texts.wording import one_line
 from ...domain.times import incident_times
 from ...paging.incident_text import (
     agents_line,
     assignment_line,
-    cause_line,
+    cause_summary,
     defect_to_fix,
     done_line,
     manual_fix,
@@ -31,7 +33,9 @@ class AnswersView(Value):
     """The answers to the main questions about an incident, as texts. An empty answer is not shown.
 
     Attributes:
-        what: The agents' cause.
+        what: The title of the diagnosis, and how certain it is.
+        quotations: The measurements or log lines that `what` rests on.
+        missing: What could not be read, if the cause is not known.
         headline: The model's conclusion, if the agents found no cause. It is shown instead of `what`.
         other_opinion: What the agents found if there is a `headline`, or else the model's disagreement with them.
         model_step: What the model advises a person to check, if neither it nor the agents found the cause. It is not
@@ -46,6 +50,8 @@ class AnswersView(Value):
 
     firing: str = ""
     what: str = ""
+    quotations: tuple[str, ...] = ()
+    missing: str = ""
     headline: str = ""
     other_opinion: str = ""
     model_step: str = ""
@@ -74,6 +80,8 @@ def answers_view(data: IncidentData) -> AnswersView:
     return AnswersView(
         firing=_firing(data),
         what=_cause(data),
+        quotations=quotation_lines(record.diagnosis) if record.diagnosis and not headline else (),
+        missing=missing_data(record.diagnosis),
         headline=headline,
         other_opinion=agents_line(record) if headline else opinion_text(opinion, with_name=True),
         model_step="" if over else _model_step(record),
@@ -117,12 +125,12 @@ def _firing(data: IncidentData) -> str:
 
 def _cause(data: IncidentData) -> str:
     found = data.record.diagnosis
-    if found and (found.place or found.defect or (found.cause and found.headline.startswith(found.cause.service))):
-        return cause_line(data.record, under_heading=True)
-    if data.is_blind and not (found and finding_statement(found)):
+    if found and (cause := found.cause):
+        return f"{capitalised_title(found)} ({text.share(cause.probability)} confidence)"
+    if data.is_blind and not (found and (found.place or has_finding(found))):
         return "Unknown"
-    said = cause_line(data.record, under_heading=True)
-    return said[:1].upper() + said[1:] or ("No cause was found." if data.record.incident.ended_at else "Not known yet.")
+    nothing_found = "No cause was found." if data.record.incident.ended_at else "Not known yet."
+    return cause_summary(data.record, under_heading=True) or nothing_found
 
 
 def _model_step(record: IncidentRecord) -> str:

@@ -16,7 +16,7 @@ from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import changed_text
 from ...domain.texts.model_texts import opinion_text
 from ...domain.texts.wording import one_line
-from ...paging.incident_text import cause_line
+from ...paging.incident_text import cause_lines
 from ..alerts import latest_by_fingerprint
 from ..findings import side_note_rows
 from ..model.suggestions import suggestions_view
@@ -124,7 +124,7 @@ def _what_to_do(data: IncidentData) -> str:
             0, corrected if is_over else f"{corrected} The following advice is based on the agents' diagnosis."
         )
     elif not data.is_blind and not (found and found.defect):
-        parts.append(text.full_stop(cause_line(record)))
+        parts += cause_lines(record, None)
     if (opinion := record.model_opinion) and opinion.suggested is None:
         parts.append(opinion_text(opinion))
     for each in () if is_over else open_suggestions(record)[:1]:
@@ -139,7 +139,7 @@ def _what_to_do(data: IncidentData) -> str:
 
 def _status(data: IncidentData) -> str:
     now, status = answers_view(data), text.status_words(data.record.incident)
-    cause = correction(data.record) or text.full_stop(cause_line(data.record))
+    cause = correction(data.record) or text.paragraph(*cause_lines(data.record, None))
     parts = (f"Status: {status}.", now.firing, cause, opinion_text(data.record.model_opinion), now.doing, now.warning)
     return " ".join(part for part in parts if part)
 

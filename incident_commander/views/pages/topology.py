@@ -5,7 +5,7 @@ from typing import Literal
 
 from ...domain.base import Value
 from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
+from ...domain.texts.titles import diagnosis_title
 
 MOST_NODES, MOST_COLUMNS = 10, 5
 _NODE_WIDTH = 0.78
@@ -53,7 +53,6 @@ def topology_view(record: IncidentRecord, calls: Sequence[Call]) -> TopologyView
     """
     found = record.diagnosis
     cause = (found.cause or found.place) if found else None
-    note = text.words(found.cause.fault) if found and found.cause else "reason not known"
     affected: list[str] = [cause.service] if cause else []
     affected = list(dict.fromkeys((*affected, *record.incident.services, *(found.affected if found else ()))))
     near = [name for call in calls if affected and affected[0] in call for name in call]
@@ -62,8 +61,9 @@ def topology_view(record: IncidentRecord, calls: Sequence[Call]) -> TopologyView
     if not drawn:
         return TopologyView()
     roles: Roles = {n: ("affected", "affected") if n in affected else ("near", "no effect seen") for n in names}
-    if cause:
-        roles[cause.service] = "cause", note
+    if found and cause:
+        # The note is shown below the service's name, which the title need not repeat.
+        roles[cause.service] = "cause", diagnosis_title(found).removeprefix(f"{cause.service} ")
     return laid_out(roles, drawn).updated({"hidden": max(0, len(affected) - MOST_NODES)})
 
 

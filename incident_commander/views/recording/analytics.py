@@ -12,7 +12,7 @@ from ...domain.incident import STAGES
 from ...domain.practice import Course
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.fault_texts import cause_words
+from ...domain.texts.titles import hypothesis_title
 from ...domain.times import incident_times
 from ...replay.recording import Recording
 
@@ -123,7 +123,7 @@ def analytics_view(recording: Recording) -> AnalyticsView:
         simulated_total=text.duration(simulated),
         measured_total=text.milliseconds(measured),
         signals=tuple(_signals(record)),
-        leading=cause_words(leading) if leading else "",
+        leading=hypothesis_title(leading) if leading else "",
         voters=tuple(text.sentence(voter) for voter in VOTERS),
         agreement=_agreement(record),
         agreed=_agreed(record),

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Literal
 
 from ...agents.event_text import event_text
-from ...agents.event_text.words import cause_title
+from ...agents.event_text.words import hypothesis_heading
 from ...domain.base import Value
 from ...domain.findings import Anomaly, Prediction
 from ...domain.incident import Stage
@@ -107,16 +107,17 @@ def _moved(anomaly: Anomaly) -> str:
 
 
 def _hypotheses(record: IncidentRecord) -> Iterator[ClaimRow]:
-    diagnosis = record.diagnosis
-    for hypothesis in diagnosis.hypotheses if diagnosis else ():
+    if (diagnosis := record.diagnosis) is None:
+        return
+    for hypothesis in diagnosis.hypotheses:
         yield ClaimRow(
             id=f"hypothesis.{hypothesis.rank}",
-            text=cause_title(hypothesis.fault, hypothesis.service),
+            text=hypothesis_heading(hypothesis, diagnosis),
             detail=f"caused by the change {hypothesis.change}" if hypothesis.change else "",
             figure=text.share(hypothesis.probability),
             figure_name="probability",
             share=hypothesis.probability,
-            state="leading" if diagnosis and hypothesis == diagnosis.cause else "",
+            state="leading" if hypothesis == diagnosis.cause else "",
             opens=f"{len(hypothesis.evidence)} for, {len(hypothesis.against)} against",
         )
 

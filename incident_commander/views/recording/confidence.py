@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator, Sequence
 
 from ...agents.diagnosis import CONFIRMED, LIKELY
-from ...agents.event_text.words import cause_title, stage_words
+from ...agents.event_text.words import cause_title, hypothesis_heading, stage_words
 from ...analysis.learning.calibration import wilson_interval
 from ...domain.base import Value
 from ...domain.event import AgentRun
@@ -133,7 +133,7 @@ def confidence_view(recording: Recording) -> ConfidenceView:
 def _likelihood(recording: Recording, diagnosis: Diagnosis, hypothesis: Hypothesis) -> LikelihoodRow:
     answer = recording.answer
     return LikelihoodRow(
-        text=cause_title(hypothesis.fault, hypothesis.service),
+        text=hypothesis_heading(hypothesis, diagnosis),
         probability=hypothesis.probability,
         probability_text=text.share(hypothesis.probability),
         leading=hypothesis == diagnosis.cause,

@@ -6,10 +6,12 @@ from collections.abc import Sequence
 from ...agents.event_text import event_text
 from ...agents.event_text.words import disagreement_words
 from ...domain.base import Value
+from ...domain.findings import Diagnosis
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.fault_texts import cause_words
+from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import conclusion_text
+from ...domain.texts.titles import capitalised_title
 from ...domain.times import incident_times
 from ...domain.usage import ENDPOINT_KINDS
 from ...replay.recording import Recording
@@ -127,20 +129,20 @@ def _with_model(found: Finding, record: IncidentRecord) -> Finding:
 
 
 def _cause(record: IncidentRecord) -> Finding:
-    diagnosis = record.diagnosis
-    if diagnosis is not None and (place := diagnosis.place):
-        sure = f"The fault is in this service with a probability of {text.share(place.probability)}."
-        return Finding(result=f"{place.service} was failing", reasons=(sure, "The reason is not known."))
-    if diagnosis is None or diagnosis.cause is None:
-        return Finding(result="Cause unknown", reasons=("The evidence was too weak for any of the possible causes.",))
-    cause = diagnosis.cause
+    diagnosis = record.diagnosis or Diagnosis(verdict="inconclusive")
+    title, cause = capitalised_title(diagnosis), diagnosis.cause
+    if cause is None:
+        doubt = "The evidence was too weak for any of the possible causes."
+        if place := diagnosis.place:
+            doubt = f"The fault is in this service with a probability of {text.share(place.probability)}."
+        return Finding(result=title, reasons=tuple(filter(None, (doubt, missing_data(diagnosis)))))
     strongest = max(cause.evidence, key=lambda each: each.weight, default=None)
     return _finding(
-        cause_words(cause),
+        title,
         f"The diagnosis is {diagnosis.verdict}, with a probability of {text.share(cause.probability)}",
         margin_text(diagnosis.hypotheses),
         f"Strongest evidence: {strongest.what}" if strongest else "",
-    )
+    ).updated({"result": title})  # the name of a service keeps its spelling
 
 
 def _decision(record: IncidentRecord) -> Finding:

@@ -125,7 +125,7 @@ def test_a_machine_whose_exporters_all_answer_slowly_has_a_slow_link():
     seen = replace(FAILING, discovered=(*scrapes, moved("mysql", "node_filefd_allocated", "count", 90, 90)))
     diagnosis = found(seen)
     assert diagnosis.cause.service == "mysql"
-    assert "slow network link" in diagnosis.headline
+    assert "network link to the machine of" in diagnosis.headline
 
 
 def test_an_exporter_that_quotes_its_rejected_user_is_no_credential_fault():
@@ -143,7 +143,7 @@ def test_a_database_that_only_its_exporter_cannot_reach_is_not_down():
     metrics = (moved("web", "error_rate", "", 0.001, 0.001), moved("mysql", "mysql_up", "", 1, 0))
     diagnosis = found(replace(FAILING, metrics=metrics, topology=DISCOVERED.updated({"is_partial": False})), "mysql")
     assert (diagnosis.cause, diagnosis.place, diagnosis.first_failing) == (None, None, None)
-    assert diagnosis.headline.startswith("users do not seem to be affected, but the monitoring of mysql has lost")
+    assert diagnosis.headline.startswith("users seem unaffected, but monitoring has lost contact with mysql")
 
 
 def test_a_database_that_gets_the_misses_of_a_cache_is_not_the_cause():
@@ -186,14 +186,14 @@ def test_a_store_is_not_down_if_no_possible_caller_is_affected():
     )
     diagnosis = found(seen, "redis")
     assert (diagnosis.cause, diagnosis.place) == (None, None)
-    assert "not seem to be affected" in diagnosis.headline
+    assert "users seem unaffected" in diagnosis.headline
 
 
 def test_a_proxy_whose_probe_still_succeeds_is_not_down():
     metrics = (moved("proxy", "instances", "count", 1, 0), moved("proxy", "probe_success_ratio", "ratio", 1, 1))
     diagnosis = found(replace(FAILING, metrics=metrics))
     assert (diagnosis.cause, diagnosis.place) == (None, None)
-    assert "not seem to be affected" in diagnosis.headline
+    assert "users seem unaffected" in diagnosis.headline
 
 
 def test_the_host_name_of_the_system_itself_is_not_an_unmonitored_dependency():
@@ -244,7 +244,7 @@ def with_stores(**stores):
 def test_an_application_whose_unknown_database_refuses_writes_is_writing_to_a_reader(error):
     diagnosis = found(replace(with_stores(), logs=logged("web", error)))
     assert (diagnosis.cause.service, diagnosis.cause.fault) == ("web", "bad_config")
-    assert diagnosis.headline.startswith("web is writing to a read-only database or replica")
+    assert diagnosis.headline.startswith("web writes to a read-only database replica")
     assert "writer endpoint" in diagnosis.next_question
 
 

@@ -21,7 +21,8 @@ from .test_escalations import theirs as theirs
 from .test_questions import PAGE, Questions, asking
 
 SUGGESTS = (
-    "The agents found an overload of checkout (82% confidence). The model disagrees with the agents. It suggests a bad "
+    "The agents found that checkout is overloaded (82% confidence). "
+    "The model disagrees with the agents. It suggests a bad "
     "deployment of cart (high confidence)."
 )
 

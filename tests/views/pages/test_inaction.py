@@ -9,7 +9,7 @@ from incident_commander.agents.postmortem import postmortem
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.settings import RECORDINGS
 from incident_commander.domain.texts.diagnosis_texts import finding_statement
-from incident_commander.paging.incident_text import cause_line
+from incident_commander.paging.incident_text import cause_summary
 from incident_commander.replay.recording import load_recording
 from incident_commander.response.observe import NO_TELEMETRY
 from incident_commander.telemetry.unconfigured import live_environment
@@ -99,20 +99,22 @@ def test_without_metrics_the_page_shows_the_cause_or_best_guess_that_the_message
     bare, live = replace(fixed, snapshot=fixed.snapshot.updated({"traces": ()})), live_environment(DenyAll())
     known = answers_view(escalated(bare, "diagnosis.made", NO_TELEMETRY, live))
     assert "could not confirm the cause" in known.obstacle.reason
-    unsure = {"verdict": "inconclusive", "location": None, "headline": ""}
+    unsure = {"verdict": "inconclusive", "location": None, "headline": "", "title": "", "quotations": []}
     guessed = escalated(bare, "diagnosis.made", NO_TELEMETRY, live, diagnosis_made=lambda payload: payload | unsure)
-    assert answers_view(guessed).what == cause_line(guessed.record, under_heading=True)
-    assert "Best guess: memory leak in accounts" in answers_view(guessed).what
+    assert answers_view(guessed).what == cause_summary(guessed.record, under_heading=True)
+    assert "Unconfirmed: accounts is leaking memory" in answers_view(guessed).what
     assert "could not confirm the cause" in answers_view(guessed).obstacle.reason
     written = postmortem(guessed.record.incident, guessed.record.events)
     assert written.count(finding_statement(guessed.record.diagnosis)) == 2  # in the summary and under Root cause
 
 
 def test_the_postmortem_states_the_cause_in_the_words_of_the_messages(fixed):
-    assert f"**{cause_line(fixed.record)}.**" in postmortem(fixed.record.incident, fixed.record.events)
+    assert f"**{cause_summary(fixed.record)}**" in postmortem(fixed.record.incident, fixed.record.events)
 
 
 def test_an_incident_that_was_fixed_has_no_obstacle(fixed):
     assert obstacle(fixed) is None
     assert search("Is the database ok?", fixed).text.startswith("No effect was seen on catalog-db and core-db.")
-    assert search("is accounts healthy", fixed).text == "The root cause was in accounts: memory leak."
+    assert search("is accounts healthy", fixed).text.startswith(
+        "The root cause was in accounts: accounts is leaking memory. Evidence: memory"
+    )

@@ -1,5 +1,6 @@
 """Without a model, the usual questions get correct answers from the stored diagnosis."""
 
+import re
 from dataclasses import replace
 from datetime import timedelta
 from functools import cache
@@ -22,6 +23,7 @@ from incident_commander.views.pages.questions import search
 
 from .test_inaction import escalated
 
+DISK_FULL = "a disk volume of core-db is full or filling up. Evidence: disk utilization of core-db"
 WHAT_TO_DO = (
     "What should I do?", "what now", "What\u2019s next?", "help", "What would you recommend?",
     "Do I need to do anything?", "Should I roll back?", "How can this be fixed?", "what needs to be done",
@@ -53,21 +55,21 @@ def test_rewordings_get_the_same_answer():
     (what_to_do,) = {search(each, data).text for each in WHAT_TO_DO}
     (database,) = {search(each, data).text for each in DATABASE}
     assert what_to_do.startswith("Approve or deny: Grow the storage of core-db")
-    assert database.startswith("The root cause is in core-db: disk full.")
+    assert database.startswith(f"The root cause is in core-db: {DISK_FULL}")
     assert search("Does it have to do with a deploy?", data).text != what_to_do
 
 
 def test_after_the_end_the_answers_say_what_was_done():
     data = recorded("storage_failure")
     assert search("What should I do?", data).text.startswith("No action is needed. Done: Grow the storage of core-db")
-    assert search("Is core-db ok?", data).text == "The root cause was in core-db: disk full."
+    assert search("Is core-db ok?", data).text.startswith(f"The root cause was in core-db: {DISK_FULL}")
     assert search("Is it fixed?", data).text.startswith("Status: Resolved.")
 
 
 def test_a_database_that_only_suffers_is_not_blamed():
     answer = search("Is it the database?", recorded("database_cascade-3")).text
     assert answer.startswith("These metrics of core-db were abnormal")
-    assert answer.endswith("The root cause was in accounts: connection pool exhaustion.")
+    assert re.search(r"The root cause was in accounts: [^.]*pool[^.]* is exhausted", answer)
 
 
 def test_a_persons_correction_replaces_the_diagnosed_cause():
@@ -90,7 +92,7 @@ def test_a_likely_cause_is_not_stated_as_certain():
     data = escalated(
         recorded("storage_failure"), "diagnosis.made", diagnosis_made=lambda was: was | {"verdict": "likely"}
     )
-    assert search("Is core-db ok?", data).text == "The root cause is probably in core-db: disk full."
+    assert search("Is core-db ok?", data).text.startswith(f"The root cause is probably in core-db: {DISK_FULL}")
 
 
 def test_a_database_whose_metrics_were_not_read_is_not_called_unaffected():

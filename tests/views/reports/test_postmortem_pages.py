@@ -121,7 +121,7 @@ def test_the_timeline_shows_a_run_of_alerts_and_unchanged_rounds_as_one_row_each
     assert [row.title for row in reversed(rows) if row.tone != "quiet"] == [
         "Incident opened",
         "50 alerts added, starting at 10:00:02",
-        "Root cause unknown",
+        "No cause was found",
         "No agreement on a plan",
         "Escalated to a responder",
         "Investigated 7 more times since 10:00:55, with the same result",
@@ -143,7 +143,7 @@ def test_a_round_with_another_result_is_not_collapsed() -> None:
     record = outage(1, 2, 0)
     events = tuple(found if each.sequence == found.sequence else each for each in record.events)
     shown = [row.title for row in timeline_rows(IncidentRecord(record.incident, events)) if row.tone != "quiet"]
-    assert "Root cause likely: overload of search (90%)" in shown
+    assert "Root cause likely: search is overloaded (90%)" in shown
 
 
 def test_events_of_released_versions_are_read_in_the_words_of_today() -> None:

@@ -1,0 +1,51 @@
+"""Says what could not be read. Every statement that the cause is not known is shown together with this."""
+
+from ..findings import Diagnosis
+from ..telemetry import Gap, Signal
+from .stored_reasons import lacks_source
+from .wording import full_stop, listed, one_line, paragraph, signal_word
+
+_SIGNALS_BY_IMPORTANCE: tuple[Signal, ...] = (
+    "metrics",
+    "logs",
+    "cluster",
+    "account",
+    "alerts",
+    "details",
+    "changes",
+    "traces",
+    "topology",
+)
+"""The kinds of telemetry that can show a cause, beginning with those that do so most often."""
+_MAX_FAILURES = 2
+"""The number of failures that are quoted. The incident's page lists all of them."""
+_MAX_REASON_CHARACTERS = 300
+
+
+def missing_data(diagnosis: Diagnosis | None) -> str:
+    """Return sentences about the sources that failed, and then about those that are not connected.
+
+    The result is empty if the cause is known, or if nothing is missing. It contains untrusted input and is not escaped.
+    """
+    if diagnosis is None or diagnosis.cause is not None:
+        return ""
+    gaps = [gap for signal in _SIGNALS_BY_IMPORTANCE for gap in diagnosis.gaps if gap.signal == signal]
+    failed = [gap for gap in gaps if not lacks_source(gap)]
+    unconnected = [gap for gap in gaps if lacks_source(gap)]
+    return paragraph(_failures(failed), _not_connected(unconnected))
+
+
+def _failures(gaps: list[Gap]) -> str:
+    # A source that is down fails many queries, which must not crowd out the failure of another source.
+    first_of_signal = {gap.signal: gap for gap in reversed(gaps)}
+    ordered = sorted(gaps, key=lambda gap: gap is not first_of_signal[gap.signal])
+    reasons = list(dict.fromkeys(one_line(gap.reason, _MAX_REASON_CHARACTERS).removesuffix(".") for gap in ordered))
+    if not reasons:
+        return ""
+    more = f" (and {len(reasons) - _MAX_FAILURES} more)" if len(reasons) > _MAX_FAILURES else ""
+    return full_stop(f"Missing data: {'; '.join(reasons[:_MAX_FAILURES])}{more}")
+
+
+def _not_connected(gaps: list[Gap]) -> str:
+    signals = list(dict.fromkeys(signal_word(gap.signal) for gap in gaps))
+    return f"Not connected: {listed(signals)}." if signals else ""

@@ -1,0 +1,204 @@
+"""Every surface words a cause with its title, and says what could not be read if the cause is not known."""
+
+from dataclasses import replace
+
+import pytest
+
+from incident_commander.agents.diagnosis import DiagnosisFindings
+from incident_commander.agents.event_text import event_text
+from incident_commander.agents.plan_reason import plan_reason
+from incident_commander.agents.postmortem import postmortem
+from incident_commander.analysis.meaning.errors import parse_error
+from incident_commander.analysis.meaning.observation_kinds import ObservationKind
+from incident_commander.api.mcp.answers import explanation_of
+from incident_commander.domain.findings import Defect, Diagnosis, Hypothesis
+from incident_commander.domain.record import IncidentRecord
+from incident_commander.domain.telemetry import Gap, Snapshot
+from incident_commander.domain.texts.missing_data import missing_data
+from incident_commander.domain.texts.titles import capitalised_title, diagnosis_quotations, diagnosis_title
+from incident_commander.paging.incident_text import body_of, cause_line
+from incident_commander.response.memory import remembered_of
+from incident_commander.response.slack.message import escalation
+from incident_commander.telemetry.case_folder import read_case
+from incident_commander.ui.demo import slides
+from incident_commander.views import memory
+from incident_commander.views.card import content
+from incident_commander.views.case_report import DiagnosedCase
+from incident_commander.views.case_text import case_text
+from incident_commander.views.dashboard import situation
+from incident_commander.views.dashboard.findings import finding_of
+from incident_commander.views.pages import demo
+from incident_commander.views.pages.incident_data import IncidentData
+from incident_commander.views.pages.questions import search
+from incident_commander.views.pages.topology import topology_view
+from incident_commander.views.recording import claims, summary
+from tests.analysis.observations.test_walk import FAILING, NOW, POOL_FULL, found, logged
+from tests.telemetry.case_folder.cases import small_case
+from tests.ui import story
+from tests.views.test_known_place import LOCATED, record_of
+
+READ_ONLY = "mysql is read-only and refuses writes"
+TIMEOUT = Gap(signal="metrics", reason="Prometheus timed out", remedy="check it")
+UNREADABLE = Gap(signal="logs", reason="web.log cannot be read: Permission denied", remedy="allow it")
+NO_TRACES = Gap(signal="traces", reason="no source of traces is configured", remedy="connect one", has_no_source=True)
+
+
+@pytest.fixture(scope="module")
+def read_only() -> Diagnosis:
+    return found(replace(FAILING, logs=logged("web", "mysql: server is running with the --read-only option")))
+
+
+def as_released(diagnosis: Diagnosis) -> Diagnosis:
+    """The diagnosis as a version without titles stored it."""
+    hypotheses = tuple(each.updated({"title": ""}) for each in diagnosis.hypotheses)
+    return diagnosis.updated({"title": "", "quotations": (), "hypotheses": hypotheses})
+
+
+def _first_finding(record: IncidentRecord) -> str:
+    """The cause as /transparency shows it, without the sentence about the next candidate."""
+    finding = summary._cause(record)
+    return " ".join((finding.result, *(each for each in finding.reasons if "next candidate" not in each)))
+
+
+def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
+    """What each page, message and report says about the cause."""
+    record = record_of(diagnosis)
+    page = story.all_tabs(record.events, shown=record.incident)
+    findings = DiagnosisFindings(diagnosis=diagnosis, nothing=0.05, evidence=(), confidence=0.6)
+    printed = case_text(DiagnosedCase(read_case(small_case(tmp_path / "data")), findings, 0.1))
+    explained = explanation_of(record)
+    resolved = record_of(diagnosis, "resolved")
+    return {
+        "summary": f"{page.answers.what} {page.answers.missing}",
+        "timeline": event_text(record.events[-1]).line,
+        "notification": body_of(record, (), "https://ops.example", NOW),
+        "Slack": str(escalation(record.incident, "", "https://ops.example", diagnosis)),
+        "card": content._cause(record),
+        "band": situation._cause(record),
+        "agent": finding_of("diagnosis", record).text,
+        "MCP": f"{explained.title} {explained.cause} {explained.missing_data}",
+        "diagnose": " ".join(printed.partition("\n\n")[0].split()),
+        "question": search("What is the status?", IncidentData("inc-1", record, (), Snapshot(), "working")).text,
+        "postmortem": postmortem(resolved.incident, resolved.events),
+        "memory": memory._diagnosed(remembered_of(resolved, ())),
+        "transparency": _first_finding(record),
+        "slide": str(slides._cause(record)),
+        "demo": demo._sentence(resolved),
+    }
+
+
+@pytest.mark.parametrize("stored", [lambda diagnosis: diagnosis, as_released], ids=["new", "released"])
+def test_a_cause_without_a_kind_of_fault_has_the_same_title_everywhere(read_only, stored, tmp_path):
+    diagnosis = stored(read_only)
+    assert diagnosis.cause.fault == "unknown"
+    record = record_of(diagnosis)
+    page = story.all_tabs(record.events, shown=record.incident)
+    node = next(each for each in topology_view(record, FAILING.topology.calls).nodes if each.role == "cause")
+    plan = story.RAISE_POOL.updated(
+        {"addresses": "unknown", "action": story.RAISE_POOL.action.updated({"target": "mysql"})}
+    )
+    texts = surfaces(diagnosis, tmp_path) | {
+        "evidence tab": f"{page.hypotheses[0].title} {page.hypotheses[0].fault}",
+        "map": f"{node.name} {node.note}",
+        "claims": next(claims._hypotheses(record)).text,
+        "plan": plan_reason(plan, diagnosis),
+    }
+    assert [name for name, said in texts.items() if READ_ONLY not in said] == []
+    assert [name for name, said in texts.items() if "unknown" in said.lower() or "not known" in said] == []
+    assert "--read-only option" in page.answers.quotations[0]
+
+
+def test_the_quotations_follow_the_title_and_the_headline_has_both(read_only):
+    (quotation,) = read_only.quotations
+    assert read_only.title == READ_ONLY
+    assert quotation.startswith('web logged "mysql: server is running with the --read-only option"')
+    assert read_only.headline.startswith(f"{READ_ONLY}: {quotation}")
+    line = cause_line(record_of(read_only))
+    assert line.startswith(f"Root cause: {READ_ONLY} (")
+    assert line.endswith(f"confidence). Evidence: {quotation}.")
+
+
+def test_an_inconclusive_diagnosis_has_a_title_that_does_not_read_like_a_cause():
+    lead = found(replace(FAILING, logs=POOL_FULL))
+    assert lead.title == "unconfirmed: a pool of connections or workers in web is exhausted"
+    assert diagnosis_title(as_released(lead)) == lead.title
+    without_quotation = Diagnosis(verdict="inconclusive", hypotheses=LOCATED.hypotheses)
+    assert diagnosis_title(without_quotation) == "unconfirmed: the problem is at or behind tariffs"
+    assert found(replace(FAILING, metrics=())).title == "no cause was found"
+    assert diagnosis_title(LOCATED) == "tariffs is failing; the reason is not known"
+    assert capitalised_title(Diagnosis(verdict="inconclusive")) == "No cause was found"
+
+
+@pytest.mark.parametrize(
+    ("own", "title"),
+    [("cart has no ready pods", "cart has no ready pods"), ("", "cart is down"), ("cart " * 13, "cart is down")],
+)
+def test_a_defect_gives_its_own_title_or_else_that_of_its_kind_of_fault(own, title):
+    what = f"The container of cart crashes{', and restarts' * 50}; it cannot reach 10.0.0.7:6379"
+    defect = Defect(
+        service="cart", fault="service_down", check="c", object="Pod a/cart", what=f"{what}.", fix="Fix it.", since=NOW
+    ).updated({"title": own})
+    cause = Hypothesis(rank=1, service="cart", fault="service_down", probability=0.9, defect=defect)
+    diagnosis = Diagnosis(verdict="likely", hypotheses=(cause,))
+    assert (capitalised_title(diagnosis), diagnosis_quotations(diagnosis)) == (title, (what,))
+    record = record_of(diagnosis)
+    assert what in cause_line(record)
+    assert what in postmortem(record.incident, record.events)
+
+
+def test_a_statement_that_is_too_long_for_a_title_is_refused():
+    with pytest.raises(ValueError, match="has 13 words; shorten it to at most 12"):
+        ObservationKind(statement="word " * 13, weight=1)
+
+
+REQUEST = f'client: 10.8.1.22, server: shop.example, request: "GET /{"catalogue/" * 12} HTTP/1.1"'
+
+
+@pytest.mark.parametrize(
+    ("line", "decisive"),
+    [
+        (
+            f'connect() failed (111: Connection refused) to upstream, {REQUEST}, upstream: "http://10.8.0.5:8081/a"',
+            'upstream: "http://10.8.0.5:8081',
+        ),
+        (
+            f"{'loading, ' * 20}Permission denied for the file /srv/{'shop/' * 14}orders.db {'and so on ' * 20}",
+            "shop/orders.db",
+        ),
+    ],
+)
+def test_a_shortened_quotation_keeps_the_address_or_name_that_follows_its_reason(line, decisive):
+    excerpt = parse_error(line).excerpt
+    assert decisive in excerpt
+    assert excerpt.endswith("…")
+
+
+def test_a_shortened_quotation_does_not_take_a_password_for_a_port():
+    assert "4711" not in parse_error(f"Connection refused, {REQUEST} {REQUEST} at redis://app:4711@cache/0").excerpt
+
+
+@pytest.mark.parametrize("kind", ["nothing found", "lead", "failing service"])
+def test_what_could_not_be_read_stands_next_to_every_unknown_cause(kind, tmp_path):
+    diagnosis = {
+        "nothing found": Diagnosis(verdict="inconclusive"),
+        "lead": found(replace(FAILING, logs=POOL_FULL)),
+        "failing service": LOCATED,
+    }[kind].updated({"gaps": (NO_TRACES, UNREADABLE, TIMEOUT)})
+    missing = "Missing data: Prometheus timed out; web.log cannot be read: Permission denied. Not connected: traces"
+    texts = surfaces(diagnosis, tmp_path)
+    if not diagnosis.hypotheses:
+        assert texts.pop("slide") == "None"
+    assert [name for name, said in texts.items() if missing not in said] == []
+
+
+def test_many_failures_of_one_source_do_not_hide_another_source():
+    queries = (TIMEOUT.updated({"reason": f"query {number} timed out"}) for number in range(3))
+    said = missing_data(Diagnosis(verdict="inconclusive", gaps=(*queries, UNREADABLE)))
+    assert said == "Missing data: query 0 timed out; web.log cannot be read: Permission denied (and 2 more)."
+
+
+def test_a_known_cause_is_not_followed_by_missing_data(read_only):
+    record = IncidentRecord(
+        story.incident("escalated", None), record_of(read_only.updated({"gaps": (TIMEOUT,)})).events
+    )
+    assert "Missing data" not in body_of(record, (), "https://ops.example", NOW)
