@@ -76,7 +76,7 @@ MOVED = {
     "analysis.streaming": "analysis.anomalies.streaming",
     "analysis.surge": "analysis.root_cause.lead_rules.load_surges",
     "analysis.suspicion": "analysis.changes.suspicion",
-    "analysis.symptoms": "analysis.meaning.symptoms",
+    "analysis.symptoms": "analysis.meaning.topics",
     "ui.transparency.markdown": "views.markdown",
     "analysis.trace_signs": "analysis.root_cause.traces.request_changes",
     "analysis.track_record": "analysis.learning.track_record",

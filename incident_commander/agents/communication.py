@@ -7,7 +7,7 @@ from ..analysis.anomalies.deviations import Deviation, clean, deviations_seen
 from ..analysis.forecast.limits import time_to_limit
 from ..analysis.meaning.metric_kinds import meaning_of
 from ..analysis.root_cause.leads import Leads
-from ..analysis.root_cause.reading import bad_patterns, began
+from ..analysis.root_cause.reading import reading_of
 from ..analysis.root_cause.resources import is_symptom
 from ..domain.ballot import Judgement
 from ..domain.base import ServiceName, Value
@@ -125,7 +125,7 @@ def examine(case: Case) -> CommunicationFindings:
         failed_share=failed_share,
         on_path=paths.on_path,
         blame=paths.blame,
-        log_blame=blame_from_logs(bad_patterns(telemetry, began(telemetry, deviations)), facing),
+        log_blame=blame_from_logs(reading_of(telemetry).patterns, facing),
         traces=paths.failing,
         attacked=_attacked(telemetry, leads),
         compromised=strength_by_service(leads, "credential_compromise"),

@@ -59,8 +59,12 @@ def stopped_since(leads: Leads) -> dict[ServiceName, float]:
 
 
 def strength_by_service(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:
-    """Return, for each service, the strength of its last lead for one of the given kinds of fault."""
-    return {lead.service: lead.strength for lead in leads.leads if lead.fault in faults}
+    """Return, for each service, the strength of its strongest lead for one of the given kinds of fault."""
+    strengths: dict[ServiceName, float] = {}
+    for lead in leads.leads:
+        if lead.fault in faults:
+            strengths[lead.service] = max(lead.strength, strengths.get(lead.service, lead.strength))
+    return strengths
 
 
 def support_for(leads: Leads, *faults: FaultKind) -> dict[ServiceName, float]:

@@ -6,6 +6,7 @@ The agents see neither the walk from the alerts nor the ranking of causes.
 from collections.abc import Callable, Iterable
 
 from ..actions.catalogue import load_catalogue
+from ..analysis.meaning.observation_kinds import BLOCKED
 from ..analysis.observations import Observation, observation_kind
 from ..analysis.root_cause.reading import IncidentReading, reading_of
 from ..domain.base import ServiceName, Value
@@ -19,8 +20,6 @@ _MIN_BLOCKED_STRENGTH = 0.8 * _MIN_CLEAR_STRENGTH
 """The same for a blocked component. It is lower, because more load would make that problem worse."""
 _OBJECTION_FACTOR = 0.2
 """The share of its score that a plan keeps after an objection. Doing nothing then scores higher than the plan."""
-_BLOCKED_KINDS = ("locked", "hung", "stalled", "scans")
-"""The kinds of observation in which a component cannot take on more work."""
 _ADD_LOAD: tuple[ActionName, ...] = ("raise_pool", "scale_out")
 _INDEPENDENT_OF_FAULT: tuple[ActionName, ...] = ("rollback", "revoke_credentials", "block_sources", "raise_memory")
 """The actions that remove what led to a fault, whatever its kind is."""
@@ -64,7 +63,7 @@ def starts_elsewhere(observation: Observation, reading: IncidentReading) -> Iter
 
 def adds_load(observation: Observation, reading: IncidentReading) -> Iterable[Objection]:
     """Object to sending more work to a dependency that is blocked. Prediction asks this."""
-    if observation.kind not in _BLOCKED_KINDS or observation.strength < _MIN_BLOCKED_STRENGTH:
+    if observation.kind not in BLOCKED or observation.strength < _MIN_BLOCKED_STRENGTH:
         return []
     targets = (observation.about, *reading.graph.dependents(observation.about))
     reason = f"More requests would only wait too: {observation.claim}."

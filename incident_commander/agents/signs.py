@@ -8,15 +8,16 @@ from ..analysis.anomalies.deviations import Deviation, deviations_seen
 from ..analysis.call_graph import call_graph, mentioned
 from ..analysis.changes.review import Review, review_by_words
 from ..analysis.clues import Lead, Passing
-from ..analysis.logs.patterns import Pattern, rising_patterns
+from ..analysis.logs.patterns import Pattern
 from ..analysis.meaning.metric_kinds import NO_TROUBLE, meaning_of
 from ..analysis.root_cause.lead_rules.load_surges import are_repeated
 from ..analysis.root_cause.lead_rules.releases import blamed_release
 from ..analysis.root_cause.lead_rules.volumes import Filler, what_fills
+from ..analysis.root_cause.reading import bad_patterns
 from ..analysis.root_cause.resources import FAULT_OF_RESOURCE, is_symptom, onset_of, own_strength, traffic_factor
 from ..domain.base import ServiceName
 from ..domain.findings import FaultKind
-from ..domain.telemetry import Change, Observations, from_epoch
+from ..domain.telemetry import Change, Observations
 from .leads import leads_to_act_on, stopped_since
 
 SIMULTANEOUS_SECONDS = 120.0
@@ -191,13 +192,10 @@ class _SignsReader:
 
     def _rising_errors(self) -> list[_RisingError]:
         """Return the warnings and errors that have become more frequent since the first problem began."""
-        telemetry = self._telemetry
-        first_onset = min(self._onsets.values(), default=telemetry.onset_hint.timestamp())
-        split = from_epoch(first_onset - SIMULTANEOUS_SECONDS)
+        first_onset = min(self._onsets.values(), default=self._telemetry.onset_hint.timestamp())
         return [
             _RisingError(pattern, frozenset(mentioned(pattern.example, self.services)) - {pattern.service})
-            for pattern in rising_patterns(telemetry.logs, telemetry.window.start, split, telemetry.window.end)
-            if pattern.bad
+            for pattern in bad_patterns(self._telemetry, first_onset)
         ]
 
     def _review_changes(self) -> tuple[Review, ...]:

@@ -9,6 +9,7 @@ import pytest
 from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.agents import communication, diagnosis, panel, prediction, resolution
 from incident_commander.agents.case import Case
+from incident_commander.agents.leads import leads_to_act_on
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.findings import Impact
 from incident_commander.domain.plan import Plan
@@ -110,3 +111,13 @@ def test_nothing_is_done_about_an_export_that_was_announced() -> None:
     change = announced("orders-db", "Export the last quarter to the warehouse, once, as backup-operator")
     egress = [s for s in reading() if s.service == "orders-db"]
     assert deed(agreed(case(observe(egress, (change,), export)))) is None
+
+
+def test_denials_in_any_wording_are_one_sign_of_stolen_credentials() -> None:
+    denials = (
+        *lines("orders", "SELECT command denied to user 'orders'"),
+        *lines("orders", "InsufficientPrivilege: orders may not read this table"),
+    )
+    leads = leads_to_act_on(observe(reading(), logs=(*OUTSIDE, *denials))).leads
+    clues = [clue.what for lead in leads if lead.fault == "credential_compromise" for clue in lead.clues]
+    assert sum("command denied" in what or "InsufficientPrivilege" in what for what in clues) == 1

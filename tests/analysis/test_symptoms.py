@@ -1,10 +1,17 @@
+from datetime import timedelta
+
 import pytest
 
 from incident_commander.analysis.changes.diffs import read_diff
 from incident_commander.analysis.changes.effect_kinds import Effect
 from incident_commander.analysis.changes.mechanisms import mechanisms_of
 from incident_commander.analysis.changes.settings import settings_in
-from incident_commander.analysis.meaning.symptoms import kind_of_metric, kinds_said
+from incident_commander.analysis.meaning.errors import fault_in, kind_of_error
+from incident_commander.analysis.meaning.metric_kinds import meaning_of
+from incident_commander.analysis.meaning.observation_kinds import observation_kind
+from incident_commander.analysis.root_cause.reading import IncidentReading
+from incident_commander.domain.telemetry import LogRecord
+from tests.agents.shop import CHECKOUT, NOW, Shop
 
 
 @pytest.mark.parametrize(
@@ -14,11 +21,11 @@ from incident_commander.analysis.meaning.symptoms import kind_of_metric, kinds_s
         ("db_query_duration_p99_ms", "slow_query"), ("http_server_duration_p99_ms", "latency"),
         ("error_rate_5xx_ratio", "errors"), ("kafka_consumer_lag", "queue"), ("requests_per_sec", "traffic"),
         ("go_goroutines", "threads"), ("tls_handshake_errors_per_sec", "tls"), ("CPUUtilization", "cpu"),
-        ("basket_colour", None),
+        ("RDSCPUUtilizationHigh", "cpu"), ("http_502_per_sec", "errors"), ("basket_colour", None),
     ],
 )  # fmt: skip
 def test_a_metric_is_of_the_kind_that_its_name_says(metric: str, kind: str | None) -> None:
-    assert kind_of_metric(metric) == kind
+    assert meaning_of(metric).topic == kind
 
 
 @pytest.mark.parametrize(
@@ -30,15 +37,39 @@ def test_a_metric_is_of_the_kind_that_its_name_says(metric: str, kind: str | Non
         ("write /var/log/a: no space left on device", "disk"),
         ("answered 429 Too Many Requests", "limited"),
         ("missing required field", "decode"),
+        ("dial tcp 10.3.1.9:8443: connect: cannot assign requested address", "fd"),
+        ("fatal error: concurrent map writes", "crash"),
+        ("Filesystem /data: usage 95%, 10.5G available", "disk"),
     ],
 )
-def test_a_line_speaks_of_a_kind_of_trouble(line: str, kind: str) -> None:
-    assert kind in kinds_said(line)
+def test_an_error_has_the_topic_of_its_kind(line: str, kind: str) -> None:
+    assert topic_of_line(line) == kind
+
+
+def topic_of_line(line: str) -> str | None:
+    kind = kind_of_error(line)
+    return observation_kind(kind).topic if kind else None
 
 
 def test_numbers_are_no_status_codes_by_chance() -> None:
-    assert "limited" not in kinds_said("served in 4291 ms")
-    assert "denied" not in kinds_said("order 140134 placed")
+    assert topic_of_line("served in 4291 ms") is None
+    assert topic_of_line("order 140134 placed") is None
+
+
+@pytest.mark.parametrize("line", ["slow query: SELECT 1", "missing required field", "volume is 91% full, 3 GiB left"])
+def test_a_vague_message_has_a_topic_but_states_no_fault(line: str) -> None:
+    assert topic_of_line(line)
+    assert fault_in(line) is None
+
+
+def test_a_symptom_in_the_logs_is_one_of_the_observations() -> None:
+    message = "Knex: Timeout acquiring a connection. The pool is probably full."
+    logs = tuple(LogRecord(NOW - timedelta(seconds=9 * ago), CHECKOUT, "ERROR", message) for ago in range(50, 0, -1))
+    telemetry = Shop(broken={(CHECKOUT, "error_ratio"): 0.4}, logs=logs).case().observations
+    reading = IncidentReading(telemetry, {CHECKOUT: NOW})
+    by_signal = {each.signal: each for each in reading.symptoms}
+    assert {signal: each.topic for signal, each in by_signal.items()} == {"logs": "pool", "metrics": "errors"}
+    assert by_signal["logs"] in reading.observations
 
 
 def mechanisms(old: str, new: str, path: str = "a.yaml") -> set[str]:

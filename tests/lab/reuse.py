@@ -14,7 +14,6 @@ from unittest.mock import patch
 from incident_commander.agents import diagnosis
 from incident_commander.analysis.logs.templates import mining, varying
 from incident_commander.analysis.logs.templates.scanning import Scanner
-from incident_commander.analysis.meaning import symptoms
 from incident_commander.analysis.observations.series.baseline import SplitSeries
 from incident_commander.analysis.root_cause.pipeline import Analysis
 from incident_commander.domain.alert import Alert
@@ -44,7 +43,6 @@ def reused_results() -> Iterator[None]:
         (reading, "read_line", cache(reading.read_line)),
         (mining, "Scanner", cache(_caching(mining.Scanner))),
         (varying, "condensed", cache(varying.condensed)),
-        (symptoms, "kinds_said", cache(symptoms.kinds_said)),
         (SplitSeries, "of", staticmethod(cache(SplitSeries.of))),
         (stages, "observe", _once_at_each_moment(stages.observe)),
         (diagnosis, "analyse", _once_for_each_reading(diagnosis.analyse)),

@@ -1,7 +1,7 @@
 """Writes the sentences that explain when a change took effect, and why its timing rules it out."""
 
 from ...domain.telemetry import from_epoch
-from ..meaning.symptoms import Symptom
+from ..observations import Observation
 from .in_effect import ChangeInEffect
 from .problem import PROMPT_SECONDS, SLACK_SECONDS, Problem
 
@@ -20,18 +20,18 @@ def took_effect(applied: ChangeInEffect) -> str:
     return f"It may have been deployed to {applied.service} at {time}."
 
 
-def came_later(applied: ChangeInEffect, onset: float, symptoms: tuple[Symptom, ...]) -> str:
+def came_later(applied: ChangeInEffect, onset: float, symptoms: tuple[Observation, ...]) -> str:
     """Explain that a change was made after the problem began, and describe the first symptom."""
     delay = f"{(applied.at - onset) / 60:.0f} min after the problem began at {_clock_time(onset)}"
     if applied.activated_by is None:
         sentence = f"It was made {delay}."
     else:
         sentence = f"It took effect at {_clock_time(applied.at)}, {delay}."
-    early_symptoms = [symptom for symptom in symptoms if symptom.onset <= onset + SLACK_SECONDS]
+    early_symptoms = [symptom for symptom in symptoms if symptom.since <= onset + SLACK_SECONDS]
     if not early_symptoms:
         return sentence
-    first_symptom = min(early_symptoms, key=lambda symptom: symptom.onset)
-    return f"{sentence} {first_symptom.text}"
+    first_symptom = min(early_symptoms, key=lambda symptom: symptom.since)
+    return f"{sentence} {first_symptom.sentence}"
 
 
 def why_unseen_change_is_not_blamed(applied: ChangeInEffect, problem: Problem) -> str:

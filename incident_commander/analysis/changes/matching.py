@@ -5,7 +5,10 @@ from typing import NamedTuple
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Change
-from ..meaning.symptoms import Symptom, SymptomKind, telling
+from ..anomalies.deviations import Deviation
+from ..meaning.metric_kinds import meaning_of
+from ..meaning.topics import TopicName, specificity
+from ..observations import Observation
 from .effect_kinds import Effect, EffectKind
 from .in_effect import ChangeInEffect
 from .mechanisms import Mechanism, mechanisms_of
@@ -13,16 +16,16 @@ from .problem import PROMPT_SECONDS, Problem
 
 MAX_MENTIONS = 2
 """The number of mentions that count as evidence. Further names usually come from the same error message."""
-MIN_CLEAR_STRENGTH = 0.5
-"""The strength, in [0, 1], from which a symptom is clear enough to rely on by itself."""
-_MIN_SYMPTOM_STRENGTH = 0.25
-"""A weaker symptom may be noise, so it is neither quoted nor used to date the problem."""
+MIN_CLEAR_SIZE = 0.5
+"""The size, in [0, 1], from which a symptom is clear enough to rely on by itself."""
+_MIN_SYMPTOM_SIZE = 0.25
+"""A smaller symptom may be noise, so it is neither quoted nor used to date the problem."""
 _MISSING_SYMPTOM_FACTOR = 0.4
 """The share of a fit that counts if none of the symptoms that the mechanism needs was observed."""
 _OTHER_SERVICE_FACTOR = 0.5
 """The share of a symptom that counts outside the failing and the changed service, where it may be a side effect."""
 _MIN_CHAIN_SPECIFICITY = 0.55
-"""A less specific kind of symptom accompanies most problems, so it is left out of the chain of symptoms."""
+"""A less specific topic accompanies most problems, so it is left out of the chain of symptoms."""
 _MAX_CHAIN_LENGTH = 3
 """The number of symptoms that are quoted for a change, which keeps its explanation short."""
 _MIN_PATH_LENGTH = 7
@@ -51,7 +54,7 @@ class SymptomMatch:
 
     mechanism: Mechanism | None = None
     fit: float = 0.0
-    symptoms: tuple[Symptom, ...] = ()
+    symptoms: tuple[Observation, ...] = ()
     has_mechanisms: bool = True
 
 
@@ -66,7 +69,9 @@ def match_symptoms(applied: ChangeInEffect, effect: Effect, problem: Problem) ->
     """Return how well an effect in one service explains the symptoms."""
     match = _best_match(mechanisms_of(effect), problem, applied.service)
     is_prompt_and_local = applied.service == problem.service and problem.onset - applied.at <= PROMPT_SECONDS
-    if effect.kind == "unseen" and is_prompt_and_local and _service_is_failing(problem):
+    # Without any symptoms, only the alert shows the failure.
+    may_be_failing = not problem.symptoms or _service_is_failing(problem)
+    if effect.kind == "unseen" and is_prompt_and_local and may_be_failing:
         # A change of unknown content can cause any failure of its own service, and the resource use that follows.
         return replace(match, fit=max(match.fit, 1.0))
     return match
@@ -78,28 +83,28 @@ def onset_of(match: SymptomMatch, effect: Effect, problem: Problem) -> float:
     If the effect can cause almost any symptom, the result is never later than the start of the whole problem.
     """
     symptoms = match.symptoms or problem.symptoms
-    onsets = [each.onset for each in symptoms if each.signal == "metrics" and each.strength >= MIN_CLEAR_STRENGTH]
+    onsets = [each.since for each in symptoms if each.signal == "metrics" and each.size >= MIN_CLEAR_SIZE]
     if not onsets:
-        onsets = [each.onset for each in symptoms if each.strength >= _MIN_SYMPTOM_STRENGTH]
+        onsets = [each.since for each in symptoms if each.size >= _MIN_SYMPTOM_SIZE]
     earliest = min(onsets, default=problem.onset)
     return min(earliest, problem.onset) if effect.kind in _VAGUE_EFFECTS else earliest
 
 
-def symptom_chain(match: SymptomMatch, changed_service: ServiceName) -> tuple[Symptom, ...]:
-    """Return the clearest symptom of each kind, in time order. Kinds that say little about the cause are omitted."""
+def symptom_chain(match: SymptomMatch, changed_service: ServiceName) -> tuple[Observation, ...]:
+    """Return the clearest symptom of each topic, in time order. Topics that say little about the cause are omitted."""
 
-    def clearest_first(symptom: Symptom) -> tuple[bool, bool, float, float]:
-        return symptom.signal != "metrics", symptom.service != changed_service, -symptom.strength, symptom.onset
+    def clearest_first(symptom: Observation) -> tuple[bool, bool, float, float]:
+        return symptom.signal != "metrics", symptom.source != changed_service, -symptom.size, symptom.since
 
-    def most_informative_first(symptom: Symptom) -> tuple[float, float, str]:
-        return -telling(symptom.kind) * symptom.strength, symptom.onset, symptom.text
+    def most_informative_first(symptom: Observation) -> tuple[float, float, str]:
+        return -specificity(symptom.topic) * symptom.size, symptom.since, symptom.sentence
 
-    specific = [symptom for symptom in match.symptoms if telling(symptom.kind) >= _MIN_CHAIN_SPECIFICITY]
+    specific = [symptom for symptom in match.symptoms if specificity(symptom.topic) >= _MIN_CHAIN_SPECIFICITY]
     specific.sort(key=clearest_first)
-    # In reverse order, the clearest symptom of a kind replaces the others.
-    by_kind = {symptom.kind: symptom for symptom in reversed(specific)}
-    chain = sorted(by_kind.values(), key=most_informative_first)[:_MAX_CHAIN_LENGTH]
-    return tuple(sorted(chain, key=lambda symptom: (symptom.onset, symptom.signal != "metrics", symptom.text)))
+    # In reverse order, the clearest symptom of a topic replaces the others.
+    by_topic = {symptom.topic: symptom for symptom in reversed(specific)}
+    chain = sorted(by_topic.values(), key=most_informative_first)[:_MAX_CHAIN_LENGTH]
+    return tuple(sorted(chain, key=lambda symptom: (symptom.since, symptom.signal != "metrics", symptom.sentence)))
 
 
 def mentions_in_errors(change: Change, effect: Effect, problem: Problem) -> Mentions:
@@ -126,67 +131,68 @@ def metric_follows_setting(effect: Effect, problem: Problem) -> bool:
         new = float(setting.new.strip("\"'"))
     except ValueError:
         return False
-    return old != new and any(_moved_between(symptom, old, new) for symptom in problem.symptoms)
+    return old != new and any(_moved_between(deviation, old, new) for deviation in problem.deviations)
 
 
-def is_failure(symptom: Symptom) -> bool:
+def is_failure(symptom: Observation) -> bool:
     """Return whether a symptom is a metric that shows errors or lost availability."""
-    return symptom.deviation is not None and symptom.deviation.meaning.kind in ("errors", "availability")
+    if symptom.signal != "metrics" or symptom.series is None:
+        return False
+    return meaning_of(symptom.series.metric, symptom.series.unit).kind in ("errors", "availability")
 
 
 def _best_match(mechanisms: tuple[Mechanism, ...], problem: Problem, changed_service: ServiceName) -> SymptomMatch:
     weights = _symptom_weights(problem, changed_service)
     total_weight = sum(weights.values())
     if not total_weight:
-        # There are no symptoms that could contradict the effect.
-        return SymptomMatch(mechanisms[0] if mechanisms else None, fit=1.0, has_mechanisms=bool(mechanisms))
+        # No symptom contradicts the effect, but none supports it either.
+        mechanism = mechanisms[0] if mechanisms else None
+        return SymptomMatch(mechanism, fit=_MISSING_SYMPTOM_FACTOR, has_mechanisms=bool(mechanisms))
     best = SymptomMatch(has_mechanisms=bool(mechanisms))
     for mechanism in mechanisms:
         explained = [symptom for symptom in problem.symptoms if _explains(mechanism, symptom, changed_service)]
-        kinds = {symptom.kind for symptom in explained}
-        share = sum(weight for kind, weight in weights.items() if kind in kinds) / total_weight
+        topics = {symptom.topic for symptom in explained}
+        share = sum(weight for topic, weight in weights.items() if topic in topics) / total_weight
         fit = share * mechanism.match_quality
-        if mechanism.needs and kinds.isdisjoint(mechanism.needs):
+        if mechanism.needs and topics.isdisjoint(mechanism.needs):
             fit *= _MISSING_SYMPTOM_FACTOR
         if fit > best.fit:
             best = SymptomMatch(mechanism, fit, _without_noise(explained))
     return best
 
 
-def _symptom_weights(problem: Problem, changed_service: ServiceName) -> dict[SymptomKind, float]:
-    """Return the weight of each kind of symptom. Clear, specific symptoms near the problem's origin weigh most."""
-    weights: dict[SymptomKind, float] = {}
+def _symptom_weights(problem: Problem, changed_service: ServiceName) -> dict[TopicName | None, float]:
+    """Return the weight of each topic. Clear, specific symptoms near the problem's origin weigh most."""
+    weights: dict[TopicName | None, float] = {}
     for symptom in problem.symptoms:
-        weight = symptom.strength * telling(symptom.kind)
-        if symptom.service not in (problem.service, changed_service):
+        weight = symptom.size * specificity(symptom.topic)
+        if symptom.source not in (problem.service, changed_service):
             weight *= _OTHER_SERVICE_FACTOR
-        weights[symptom.kind] = max(weight, weights.get(symptom.kind, 0.0))
+        weights[symptom.topic] = max(weight, weights.get(symptom.topic, 0.0))
     return weights
 
 
-def _explains(mechanism: Mechanism, symptom: Symptom, changed_service: ServiceName) -> bool:
-    if mechanism.is_local and symptom.service != changed_service:
+def _explains(mechanism: Mechanism, symptom: Observation, changed_service: ServiceName) -> bool:
+    if mechanism.is_local and symptom.source != changed_service:
         return False
-    return symptom.kind in mechanism.causes
+    return symptom.topic in mechanism.causes
 
 
-def _without_noise(symptoms: list[Symptom]) -> tuple[Symptom, ...]:
-    return tuple(symptom for symptom in symptoms if symptom.strength >= _MIN_SYMPTOM_STRENGTH)
+def _without_noise(symptoms: list[Observation]) -> tuple[Observation, ...]:
+    return tuple(symptom for symptom in symptoms if symptom.size >= _MIN_SYMPTOM_SIZE)
 
 
 def _service_is_failing(problem: Problem) -> bool:
-    local_symptoms = (symptom for symptom in problem.symptoms if symptom.service == problem.service)
-    return any(symptom.kind == "errors" or is_failure(symptom) for symptom in local_symptoms)
+    local_symptoms = (symptom for symptom in problem.symptoms if symptom.source == problem.service)
+    return any(symptom.topic == "errors" or is_failure(symptom) for symptom in local_symptoms)
 
 
 def _is_distinctive(name: str) -> bool:
     return len(name) >= (_MIN_WORD_LENGTH if name.isalpha() else _MIN_IDENTIFIER_LENGTH)
 
 
-def _moved_between(symptom: Symptom, old: float, new: float) -> bool:
-    if symptom.deviation is None:
-        return False
-    excursion = symptom.deviation.excursion
+def _moved_between(deviation: Deviation, old: float, new: float) -> bool:
+    excursion = deviation.excursion
     began_at_old = abs(excursion.baseline - old) <= _VALUE_TOLERANCE * abs(old)
     ended_at_new = abs(excursion.latest - new) <= _VALUE_TOLERANCE * max(abs(new), _EPSILON)
     return began_at_old and ended_at_new

@@ -8,7 +8,7 @@ from pydantic import Field, model_validator
 
 from ...domain.base import Value
 from ...domain.files.toml import load_toml
-from ..meaning.symptoms import SymptomKind, kinds
+from ..meaning.topics import TopicName, topics
 from .effect_kinds import Effect, EffectKind
 from .settings import Setting
 
@@ -25,8 +25,8 @@ class Mechanism(Value):
         match_quality: How well the table row matches the effect, in [0, 1].
     """
 
-    causes: frozenset[SymptomKind] = Field(min_length=1)
-    needs: frozenset[SymptomKind] = frozenset()
+    causes: frozenset[TopicName] = Field(min_length=1)
+    needs: frozenset[TopicName] = frozenset()
     is_local: bool = False
     is_gradual: bool = False
     match_quality: float = 1.0
@@ -49,10 +49,10 @@ class _Table(Value):
 
     @model_validator(mode="after")
     def _check_kinds(self) -> Self:
-        symptoms = {kind for row in (*self.setting, *self.code) for kind in row.causes | row.needs}
-        unknown = sorted(symptoms - frozenset(kinds()))
+        used = {topic for row in (*self.setting, *self.code) for topic in row.causes | row.needs}
+        unknown = sorted(used - topics().keys())
         if unknown:
-            raise ValueError(f"{unknown[0]!r} is not a kind of symptom in symptoms.toml")
+            raise ValueError(f"{unknown[0]!r} is not a topic in topics.toml")
         covered = {kind for row in self.code for kind in row.effects} | {"setting", "inert"}
         missing = [kind for kind in get_args(EffectKind) if kind not in covered]
         if missing:

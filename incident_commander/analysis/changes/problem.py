@@ -4,9 +4,10 @@ from dataclasses import dataclass, field
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Observations
+from ..anomalies.deviations import Deviation
 from ..call_graph import CallGraph
 from ..first_symptoms import FirstSymptoms
-from ..meaning.symptoms import Symptom
+from ..observations import Observation
 from .releases.judging import JudgedRelease
 
 SLACK_SECONDS = 90.0
@@ -26,6 +27,7 @@ class Problem:
     """The problem against which changes are assessed.
 
     Attributes:
+        symptoms: The observations that a change has to explain. Each of them has a topic.
         service: The service in which the problem starts.
         error_text: The text of error logs, failed spans and stack traces, in lower case.
         normal_text: The text of normal logs and spans, including logs from before the problem, in lower case.
@@ -33,9 +35,10 @@ class Problem:
         onset: When the service left its normal range, in seconds since the epoch.
         now: The time of the analysis, in seconds since the epoch.
         releases: The measured evidence about releases, most likely cause first.
+        deviations: The metrics that left their normal range, with their values before and after.
     """
 
-    symptoms: tuple[Symptom, ...]
+    symptoms: tuple[Observation, ...]
     service: ServiceName
     graph: CallGraph
     error_text: str
@@ -45,6 +48,7 @@ class Problem:
     now: float
     releases: tuple[JudgedRelease, ...] = ()
     first_symptoms: FirstSymptoms = field(default_factory=FirstSymptoms)
+    deviations: tuple[Deviation, ...] = ()
 
     def errors_mention(self, text: str) -> bool:
         """Return whether a text appears in the errors, but not in normal logs and spans."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.telemetry import Change, Observations
-from ..meaning.symptoms import Symptom
+from ..observations import Observation
 from ..vocabulary import word_set
 from .effects import is_rollout
 from .explanations import TOO_LITTLE_EVIDENCE
@@ -78,7 +78,7 @@ class Review:
     reason: str
     strength: float = 0.0
     landed: ServiceName | None = None
-    chain: tuple[Symptom, ...] = ()
+    chain: tuple[Observation, ...] = ()
     does: str = ""
 
 

@@ -9,13 +9,14 @@ from typing import NamedTuple
 
 from ...domain.base import ServiceName
 from ...domain.texts.wording import as_sentence, full_stop
-from ..meaning.symptoms import Symptom, telling
+from ..meaning.topics import specificity
+from ..observations import Observation
 from . import explanations
 from .effect_kinds import Effect
 from .failed_rollouts import failed_at_start
 from .in_effect import ChangeInEffect
 from .matching import (
-    MIN_CLEAR_STRENGTH,
+    MIN_CLEAR_SIZE,
     Mentions,
     SymptomMatch,
     is_failure,
@@ -91,7 +92,7 @@ _MIN_AGE_TO_DELAY_RATIO = 3
 _UNMENTIONED_NAME_FACTOR = 0.6
 """The share of a removed name's weight that counts if no error mentions it. Programs usually log a name they miss."""
 _MIN_SPECIFICITY = 0.9
-"""The specificity, in [0, 1], from which a kind of symptom counts as having few other causes."""
+"""The specificity, in [0, 1], from which the topic of a symptom counts as having few other causes."""
 _GOOD_FIT = 0.5
 """A specific symptom counts only above this fit, so that one symptom cannot outweigh many unexplained ones."""
 _MIN_FIT = 0.25
@@ -120,7 +121,7 @@ class Suspicion:
     effect: Effect
     delay_seconds: float = 0.0
     is_nearby: bool = False
-    chain: tuple[Symptom, ...] = ()
+    chain: tuple[Observation, ...] = ()
 
     @property
     def is_blamed(self) -> bool:
@@ -133,7 +134,7 @@ class _Verdict(NamedTuple):
 
     score: float
     reason: str
-    chain: tuple[Symptom, ...] = ()
+    chain: tuple[Observation, ...] = ()
     is_mentioned: bool = False
 
 
@@ -183,8 +184,8 @@ def _failed_rollout_verdict(applied: ChangeInEffect, problem: Problem) -> _Verdi
 
 def _has_failing_dependency(problem: Problem) -> bool:
     dependencies = problem.graph.dependencies(problem.service)
-    clear_symptoms = (symptom for symptom in problem.symptoms if symptom.strength >= MIN_CLEAR_STRENGTH)
-    return any(symptom.service in dependencies and is_failure(symptom) for symptom in clear_symptoms)
+    clear_symptoms = (symptom for symptom in problem.symptoms if symptom.size >= MIN_CLEAR_SIZE)
+    return any(symptom.source in dependencies and is_failure(symptom) for symptom in clear_symptoms)
 
 
 def _measured_verdict(applied: ChangeInEffect, effect: Effect, problem: Problem) -> _Verdict | None:
@@ -267,7 +268,7 @@ def _total_score(applied: ChangeInEffect, effect: Effect, problem: Problem, evid
     score = _PRIOR_SCORE + _FIT_WEIGHT * effect_weight * match.fit
     score += _MENTION_WEIGHT * mentions
     score += evidence.location_weight
-    if match.fit > _GOOD_FIT and any(telling(symptom.kind) >= _MIN_SPECIFICITY for symptom in match.symptoms):
+    if match.fit > _GOOD_FIT and any(specificity(symptom.topic) >= _MIN_SPECIFICITY for symptom in match.symptoms):
         score += _SPECIFIC_SYMPTOM_WEIGHT * effect.weight
     if not applied.is_certain:
         score += _INFERRED_SERVICE_WEIGHT
@@ -289,7 +290,7 @@ def _location_weight(service: ServiceName, problem: Problem) -> float:
         return _SAME_SERVICE_WEIGHT
     if service in graph.dependencies(problem.service) or service in graph.dependents(problem.service):
         return _CALL_PATH_WEIGHT
-    if any(symptom.service == service for symptom in problem.symptoms):
+    if any(symptom.source == service for symptom in problem.symptoms):
         return 0.0
     if service in graph.callees or service in graph.callers:
         return _UNRELATED_SERVICE_WEIGHT
@@ -324,7 +325,7 @@ def _plausible_verdict(applied: ChangeInEffect, effect: Effect, evidence: _Evide
     chain = symptom_chain(evidence.match, applied.service)
     sentences = [f"It {effect.description}.", explanations.took_effect(applied)]
     if chain:
-        sentences.append(chain[0].text)
+        sentences.append(chain[0].sentence)
     if evidence.mentions.number:
         sentences.append(evidence.mentions.sentence)
     if score < MIN_BLAMED_SCORE:

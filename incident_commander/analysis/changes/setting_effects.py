@@ -82,6 +82,8 @@ def _describe(setting: Setting) -> str:
         return f"sets {setting.name} ({setting.new})"
     if setting.new is None:
         return f"no longer sets {setting.name} ({setting.old})"
+    if setting.factor is not None and math.isclose(setting.factor, 1):
+        return f"rewrites {setting.name} from {setting.old} to {setting.new}, which is the same amount"
     verb = "changes"
     if setting.factor is not None:
         verb = "raises" if setting.factor > 1 else "lowers"

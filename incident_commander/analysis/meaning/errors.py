@@ -105,6 +105,12 @@ def fault_in(text: str) -> FaultKind | None:
     return faults[-1] if faults else None
 
 
+def kind_of_error(text: str) -> str | None:
+    """Return the kind of observation that a message states or suggests, or None."""
+    reason = parse_error(text)
+    return reason.kind if reason else None
+
+
 def excerpt_of(line: str, reason_start: int = 0, reason_end: int = 0) -> str:
     """Return the part of a line around the reason that it gives, without the line's level and logger.
 

@@ -40,6 +40,7 @@ _WORD_BOUNDARY = re.compile(
     r"""
     (?<=[a-z]) (?=[A-Z]|[45]xx)                           # requestCount, target5xx
     | (?<=[A-Z]) (?=[A-Z][a-z])                           # CPUUtilization
+    | (?<=[A-Z]{2}) (?=CPU|DNS|SSL|TLS)                   # RDSCPUUtilization
     | (?<=[0-9]) (?=[A-Za-z]{3}|[A-Z][a-z]) (?!xx|XX)     # p90latency, but not 5xxError
     """,
     re.VERBOSE,

@@ -57,7 +57,7 @@ class Meaning:
         least: The largest amount that is too small to matter, in the metric's unit, or 0 if that is unknown.
         remaining: Whether the metric measures how much of the resource is left.
         maybe_percent: Whether the metric is a CPU usage that has no unit and might therefore be a percentage.
-        topic: The kind of symptom that an anomaly of the metric is, as in `symptoms.toml`, or None.
+        topic: The topic in `topics.toml` that an anomaly of the metric has, or None.
     """
 
     kind: MetricKind

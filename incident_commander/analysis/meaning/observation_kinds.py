@@ -6,12 +6,13 @@ from functools import cache
 from pathlib import Path
 from typing import Literal
 
-from pydantic import Field
+from pydantic import Field, field_validator
 
 from ...domain.base import Value
 from ...domain.files.toml import load_toml
 from ...domain.findings import FaultKind
 from ...domain.texts.title_limit import TitleTemplate
+from .topics import TopicName, topics
 
 CONNECTING = frozenset(("refused", "unreachable", "timed_out", "unavailable"))
 """The kinds that say that a dependency did not answer, but not why."""
@@ -27,6 +28,10 @@ CALLER_MAY_CAUSE = NOT_REACHED | {"bad_login", "forbidden", "handshake", "missin
 """The errors about a dependency that a wrong setting in the caller also produces."""
 STOPPED = frozenset(("down", "hung"))
 """The kinds that say that a process no longer answers at all."""
+BLOCKED = frozenset(("locked", "hung", "stalled", "scans"))
+"""The kinds that say that a component cannot take on more work."""
+DISK_FILLS = frozenset(("disk_filling", "out_of_space", "read_only_disk"))
+"""The kinds that a program reports while its disk fills up, or once it is full."""
 EXHAUSTED = frozenset(("out_of_space", "out_of_memory", "memory_limit"))
 """The kinds that say that a disk or the memory is full."""
 SIDE_EFFECTS = frozenset(("idle", "error", "new_message", "demand", "abandoned"))
@@ -38,6 +43,7 @@ class ObservationKind(Value):
 
     statement: TitleTemplate
     weight: float = Field(gt=0)
+    topic: TopicName | None = None
     about: Literal["self", "peer", "database", "cache", "dns"] = "self"
     is_effect: bool = False
     is_event: bool = False
@@ -46,6 +52,13 @@ class ObservationKind(Value):
     phrases: tuple[re.Pattern[str], ...] = ()
     hints: tuple[re.Pattern[str], ...] = ()
     unplaced: tuple[re.Pattern[str], ...] = ()
+
+    @field_validator("topic")
+    @classmethod
+    def _known_topic(cls, topic: TopicName | None) -> TopicName | None:
+        if topic is not None and topic not in topics():
+            raise ValueError(f"{topic!r} is not a topic in topics.toml")
+        return topic
 
 
 class _File(Value):

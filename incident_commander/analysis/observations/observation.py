@@ -5,7 +5,10 @@ from dataclasses import dataclass
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import MetricSeries, Signal
+from ...domain.texts.wording import as_sentence, full_stop
+from ..meaning.metric_kinds import meaning_of
 from ..meaning.observation_kinds import observation_kind
+from ..meaning.topics import TopicName
 
 VAGUE_FACTOR = 0.55
 """Scales the strength if the words merely suggest the kind, so that a stated reason usually outranks a hint."""
@@ -23,7 +26,7 @@ class Observation:
         kind: The name of its kind in `observation_kinds.toml`.
         about: The component that it is about.
         source: The component whose telemetry shows it. For a failed call, this is the caller.
-        what: The measurement or the quotation, as a clause that does not begin with a capital.
+        what: The measurement or the quotation, as a clause without a full stop.
         since: When it began, in seconds since the epoch.
         size: How large and how timely it is, in [0, 1].
         is_vague: Whether the kind is only suggested.
@@ -46,6 +49,19 @@ class Observation:
     def claim(self) -> str:
         """What it means in plain words, as a clause that names the component."""
         return observation_kind(self.kind).statement.replace("SERVICE", self.about)
+
+    @property
+    def sentence(self) -> str:
+        """The measurement or the quotation as a sentence. The name of a service or a metric keeps its case."""
+        return as_sentence(self.what) if self.what.startswith("the ") else full_stop(self.what)
+
+    @property
+    def topic(self) -> TopicName | None:
+        """Its topic in `topics.toml`, which follows from its kind, or else from what its series measures."""
+        topic = observation_kind(self.kind).topic
+        if topic is None and self.series is not None:
+            return meaning_of(self.series.metric, self.series.unit).topic
+        return topic
 
     @property
     def strength(self) -> float:

@@ -7,7 +7,7 @@ from ...domain.findings import FaultKind
 from ..changes.problem import Problem, error_and_normal_text
 from ..changes.review import Review, review_changes
 from ..clues import Lead
-from ..meaning.symptoms import Symptom
+from ..observations import Observation
 from ..weights import prior_weights
 from .context import CauseContext
 from .evidence import judge_candidates
@@ -43,6 +43,7 @@ def with_change_reviews(context: CauseContext) -> CauseContext:
             now=telemetry.window.end.timestamp(),
             releases=reading.releases,
             first_symptoms=reading.first_alerted,
+            deviations=tuple(each for each in reading.deviations if each.ongoing),
         )
         reviews += review_changes(telemetry, problem, reading.names)
     return replace(context, reviews=tuple(reviews))
@@ -54,10 +55,18 @@ def _top_suspects(context: CauseContext) -> list[ServiceName]:
     return list(dict.fromkeys(each.service for each in suspects))[:_MAX_REVIEWED_SERVICES]
 
 
-def _outages(context: CauseContext) -> list[Symptom]:
+def _outages(context: CauseContext) -> list[Observation]:
     """Return a symptom for each service that has stopped, because such a service reports no errors of its own."""
     return [
-        Symptom("errors", lead.service, "metrics", lead.strength, lead.onset, lead.clues[0].what)
+        Observation(
+            kind="down",
+            about=lead.service,
+            source=lead.service,
+            signal="metrics",
+            what=lead.clues[0].what.removesuffix("."),
+            since=lead.onset,
+            size=lead.strength,
+        )
         for lead in context.leads.leads
         if lead.fault == "service_down" and not lead.defect
     ]

@@ -64,5 +64,5 @@ def _is_link_suggested(candidate: Candidate, context: CauseContext) -> bool:
         return True
     if service in context.requests.diverted and any(log.service in reading.alerted for log in reading.telemetry.logs):
         return True
-    has_symptoms = reading.signal_onset is not None or any(each.service in reading.alerted for each in reading.symptoms)
+    has_symptoms = reading.signal_onset is not None or any(each.source in reading.alerted for each in reading.symptoms)
     return has_symptoms and not candidate.is_older

@@ -27,8 +27,8 @@ from ..defects.detected import DetectedDefect
 from ..first_symptoms import FirstSymptoms, alert_spans, error_spans
 from ..logs.patterns import Pattern, rising_patterns
 from ..meaning.metric_kinds import NO_TROUBLE, meaning_of
-from ..meaning.symptoms import Symptom, kind_of_metric, symptoms_in
 from ..observations import Components, Observation, Period, observe
+from ..observations.symptoms import find_symptoms
 from .affected_services import is_machine
 from .alerts import ReadAlert, read_alert
 from .resources import SIMULTANEOUS_SECONDS, fault_of, is_symptom, jumped, own_strength
@@ -303,15 +303,13 @@ class IncidentReading:
         return observe(self.telemetry, self.period, self.components)
 
     @cached_property
-    def symptoms(self) -> tuple[Symptom, ...]:
-        """The symptoms found in metrics, logs and failed spans. An alert stands in for a service that has none."""
-        ongoing = tuple(each for each in self.deviations if each.ongoing)
-        symptoms = list(symptoms_in(self.telemetry, ongoing, self.patterns))
-        with_symptoms = {each.service for each in symptoms}
+    def symptoms(self) -> tuple[Observation, ...]:
+        """The symptoms in metrics and error messages. An alert stands in for a service that has none."""
+        symptoms = find_symptoms(self.observations, self.deviations)
+        with_symptoms = {each.source for each in symptoms}
         for service, alert in self.symptom_alerts.items():
             if service not in with_symptoms:
-                kind = kind_of_metric(alert.alert.name) or "errors"
-                symptoms.append(Symptom(kind, service, "alerts", 1.0, alert.onset or self.onset, alert.sentence))
+                symptoms.append(_as_symptom(alert, service, since=alert.onset or self.onset))
         return tuple(symptoms)
 
     @cached_property
@@ -368,6 +366,20 @@ def bad_patterns(telemetry: Observations, onset: float) -> tuple[Pattern, ...]:
     split = from_epoch(onset - SIMULTANEOUS_SECONDS)
     patterns = rising_patterns(telemetry.logs, telemetry.window.start, split, telemetry.window.end)
     return tuple(pattern for pattern in patterns if pattern.bad)
+
+
+def _as_symptom(alert: ReadAlert, service: ServiceName, since: float) -> Observation:
+    """Return an alert as a symptom. Its name says what its series measures, or else it counts as a failure."""
+    name, series = alert.alert.name, alert.alert.series
+    return Observation(
+        kind="anomaly" if series is not None and meaning_of(name).topic else "failing",
+        about=service,
+        source=service,
+        signal="alerts",
+        what=alert.sentence.removesuffix("."),
+        since=since,
+        series=None if series is None else replace(series, metric=name, unit=""),
+    )
 
 
 def _can_date_problem(deviation: Deviation) -> bool:

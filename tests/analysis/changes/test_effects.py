@@ -112,3 +112,8 @@ def test_the_flags_that_new_code_asks_for_are_known() -> None:
 @settings(max_examples=150)
 def test_any_text_is_read_as_a_diff(text: str) -> None:
     assert effects_of(commit(text, "a.go"))
+
+
+def test_the_same_amount_in_another_unit_is_neither_raised_nor_lowered() -> None:
+    (effect,) = effects_of(commit("@@ app.yaml @@\n-timeout: 60s\n+timeout: 1m\n", "app.yaml"))
+    assert effect.description == "rewrites timeout from 60s to 1m, which is the same amount"

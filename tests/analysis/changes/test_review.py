@@ -5,9 +5,12 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.analysis.call_graph import call_graph
+from incident_commander.analysis.changes.effect_kinds import Effect
+from incident_commander.analysis.changes.in_effect import ChangeInEffect
+from incident_commander.analysis.changes.matching import match_symptoms
 from incident_commander.analysis.changes.problem import Problem
 from incident_commander.analysis.changes.review import review_changes
-from incident_commander.analysis.meaning.symptoms import Symptom
+from incident_commander.analysis.observations import Observation
 from incident_commander.domain.telemetry import Change, Observations, Topology, Window
 
 BEGAN = datetime(2026, 3, 2, 12, tzinfo=UTC)
@@ -26,7 +29,20 @@ def test_only_time_or_place_speaks_against_a_change_without_a_diff(service, minu
     at, onset = BEGAN - timedelta(minutes=minutes_before), BEGAN.timestamp()
     change = Change(at=at, service=service, kind="deploy", reference="v2", summary="Release v2")
     seen = Observations(WINDOW, BEGAN, (), changes=(change,), topology=Topology(calls=(("checkout", "db"),)))
-    full = Symptom("disk", "checkout", "logs", 1.0, onset, "The disk of checkout is full.")
+    full = Observation("out_of_space", "checkout", "checkout", "logs", "the disk of checkout is full", onset)
     problem = Problem((full,), "checkout", call_graph(seen), "", "", 0.0, onset, WINDOW.end.timestamp())
     (review,) = review_changes(seen, problem, frozenset(("checkout", "db")))
     assert (review.blamed, review.reason) == (False, reason)
+
+
+def test_a_change_fits_no_symptoms_worse_than_a_symptom_that_it_can_cause() -> None:
+    onset = BEGAN.timestamp()
+    change = Change(at=BEGAN, service="checkout", kind="deploy", reference="v2", summary="Release v2")
+    applied = ChangeInEffect(change, "checkout", onset, is_certain=True)
+    graph = call_graph(Observations(WINDOW, BEGAN, ()))
+
+    def fit(*symptoms: Observation) -> float:
+        problem = Problem(symptoms, "checkout", graph, "", "", 0.0, onset, WINDOW.end.timestamp())
+        return match_symptoms(applied, Effect("logic", 1.0, "changes a calculation"), problem).fit
+
+    assert 0 < fit() < fit(Observation("exception", "checkout", "checkout", "logs", "checkout panics", onset))

@@ -3,7 +3,7 @@ import pytest
 from incident_commander.analysis.meaning import measure_of
 from incident_commander.analysis.meaning.lexicon import grammar
 from incident_commander.analysis.meaning.metric_kinds import meaning_of
-from incident_commander.analysis.meaning.symptoms import kind_of_metric, kinds
+from incident_commander.analysis.meaning.topics import topics
 
 from .corpus import expositions
 
@@ -112,10 +112,9 @@ def test_the_signal_and_the_topic_agree_with_what_a_real_metric_measures() -> No
     for name in names:
         meaning = meaning_of(name)
         assert meaning.kind in SIGNALS_BY_KIND[measure_of(name).kind], name
-        assert kind_of_metric(name) == meaning.topic, name
         if meaning.topic in SIGNALS_BY_TOPIC:
             assert meaning.kind in SIGNALS_BY_TOPIC[meaning.topic], name
 
 
-def test_every_topic_is_a_kind_of_symptom() -> None:
-    assert {topic for topic, _ in grammar().topics} <= kinds().keys()
+def test_every_topic_of_a_metric_is_defined() -> None:
+    assert {topic for topic, _ in grammar().topics} <= topics().keys()

@@ -13,6 +13,8 @@ from ...anomalies.deviations import Deviation
 from ...changes.planned_work import ANNOUNCED, announcement
 from ...clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Passing
 from ...logs.audit_trail import AuditLine, bare_names, strange_calls
+from ...meaning.errors import kind_of_error
+from ...meaning.observation_kinds import ACCESS_DENIED
 from ...weights import says
 from ...words import multiple, quoted, sentence
 from ..reading import IncidentReading
@@ -139,13 +141,17 @@ def _signs_of_data_theft(service: ServiceName, reading: IncidentReading) -> Iter
 
 
 def _signs_in_logs(service: ServiceName, reading: IncidentReading) -> Iterator[Clue]:
+    denials = []
     for pattern in reading.patterns:
         if pattern.service != service:
             continue
         if says("intruder", pattern.example):
             yield Clue("logs", pattern.sentence, DECISIVE, pattern.first_seen.timestamp())
-        elif says("denied", pattern.example) and not pattern.before:
-            yield Clue("logs", pattern.sentence, SLIGHT)
+        elif not pattern.before and kind_of_error(pattern.example) in ACCESS_DENIED:
+            denials.append(pattern)
+    if denials:
+        # An expired password is also denied in many wordings, so several of them are no stronger than one.
+        yield Clue("logs", denials[0].sentence, SLIGHT)
 
 
 def _unexplained_activity(deviation: Deviation, strength: float, reading: IncidentReading) -> Iterator[Clue]:

@@ -1,7 +1,7 @@
 """Finds volumes that fill up or respond slowly, and gauges that jump without a real cause."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Literal
 
 from ....domain.base import ServiceName
@@ -12,6 +12,8 @@ from ...anomalies.deviations import Deviation, clean
 from ...changes.planned_work import ANNOUNCED, announcement
 from ...clues import DECISIVE, REFUTING, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Passing
 from ...forecast.limits import time_to_limit
+from ...meaning.errors import kind_of_error
+from ...meaning.observation_kinds import DISK_FILLS
 from ...weights import says
 from ...words import multiple, quoted, sentence
 from ..reading import IncidentReading
@@ -85,7 +87,7 @@ def _full_disk_lead(usage: Deviation, reading: IncidentReading) -> Lead:
     write_errors = _write_errors(service, reading)
     is_jump = jumped(usage)
 
-    clues = _log_clues(service, reading, topic="disk_fills", strength=STRONG)
+    clues = _log_clues(service, reading, lambda line: kind_of_error(line) in DISK_FILLS, STRONG)
     if write_errors is not None:
         clues.append(Clue("metrics", sentence(write_errors), STRONG * write_errors.score, write_errors.onset))
     elif is_jump:
@@ -141,7 +143,7 @@ def _slow_volume_lead(slowdown: Deviation, reading: IncidentReading) -> Lead:
     is_overloaded = growth > _MIN_OVERLOAD_GROWTH_FACTOR
 
     clues = [Clue("metrics", sentence(slowdown), DECISIVE * slowdown.score, slowdown.onset)]
-    clues += _log_clues(service, reading, topic="slow_disk", strength=SUPPORTING)
+    clues += _log_clues(service, reading, lambda line: says("slow_disk", line), SUPPORTING)
     if growth > GROWN:
         what = f"Requests to {service} grew to {multiple(growth)} times the usual rate."
         clues.append(Clue("metrics", what, SLIGHT if is_overloaded else -SUPPORTING))
@@ -151,9 +153,11 @@ def _slow_volume_lead(slowdown: Deviation, reading: IncidentReading) -> Lead:
     return Lead(service, fault, slowdown.onset, tuple(clues), concern=concern)
 
 
-def _log_clues(service: ServiceName, reading: IncidentReading, *, topic: str, strength: float) -> list[Clue]:
-    """Return a clue for the service's first log pattern about a topic, or an empty list if there is none."""
+def _log_clues(
+    service: ServiceName, reading: IncidentReading, matches: Callable[[str], bool], strength: float
+) -> list[Clue]:
+    """Return a clue for the service's first log pattern that matches, or an empty list if there is none."""
     for pattern in reading.patterns:
-        if pattern.service == service and says(topic, pattern.example):
+        if pattern.service == service and matches(pattern.example):
             return [Clue("logs", pattern.sentence, strength, pattern.first_seen.timestamp())]
     return []

@@ -39,7 +39,9 @@ def effect_of_change(candidate: Candidate, context: CauseContext) -> Iterator[Cl
     """Cite the symptoms that the blamed change can cause."""
     if review := _blamed_review(candidate, context):
         already_cited = sentence(candidate.deviation) if candidate.deviation is not None else ""
-        yield from (Clue(step.signal, step.text, at=step.onset) for step in review.chain if step.text != already_cited)
+        for symptom in review.chain:
+            if symptom.sentence != already_cited:
+                yield Clue(symptom.signal, symptom.sentence, at=symptom.since)
 
 
 @rule

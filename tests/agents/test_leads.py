@@ -1,0 +1,13 @@
+from incident_commander.agents.leads import strength_by_service
+from incident_commander.analysis.clues import DECISIVE, SLIGHT, Clue, Lead
+from incident_commander.analysis.root_cause.leads import Leads
+
+from .shop import CHECKOUT
+
+
+def test_a_service_has_the_strength_of_its_strongest_lead_in_any_order() -> None:
+    strong = Lead(CHECKOUT, "node_failure", 0.0, (Clue("metrics", "The volume is slow.", DECISIVE),), 1.0)
+    weak = Lead(CHECKOUT, "cache_failure", 0.0, (Clue("metrics", "Some lookups miss.", SLIGHT),), 1.0)
+    assert strong.strength > weak.strength
+    for leads in ((strong, weak), (weak, strong)):
+        assert strength_by_service(Leads(leads, ()), "node_failure", "cache_failure") == {CHECKOUT: strong.strength}
