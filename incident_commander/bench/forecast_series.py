@@ -12,7 +12,7 @@ from typing import Literal
 
 import numpy as np
 
-from ..analysis.anomalies.screening import running_median
+from ..analysis.anomalies.medians import running_median
 from ..domain.telemetry import FloatArray
 from .public_data.nab_corpus import read_series
 from .reading import BadData

@@ -14,7 +14,7 @@ from typing import TypeVar
 
 import numpy as np
 
-from ..analysis.meaning.metric_kinds import words_in
+from ..analysis.meaning.lexicon import words_in
 from ..analysis.root_cause.reading import IncidentReading
 from ..domain.base import ServiceName
 from ..domain.findings import Impact

@@ -10,7 +10,8 @@ from datetime import timedelta
 from pydantic import Field
 
 from ..analysis.call_graph import call_graph
-from ..analysis.meaning.metric_kinds import meaning_of, words_in
+from ..analysis.meaning.lexicon import words_in
+from ..analysis.meaning.metric_kinds import meaning_of
 from ..analysis.vocabulary import word_set
 from ..domain.base import ServiceName, Value, utc_now
 from ..domain.ports import Environment

@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 
 from ..analysis.meaning import measure_of
-from ..analysis.meaning.metric_kinds import words_in
+from ..analysis.meaning.lexicon import words_in
 from ..domain.alert import Alert
 from ..domain.incident import Incident
 from ..domain.risk import Risk, RiskKind

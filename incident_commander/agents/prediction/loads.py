@@ -7,7 +7,8 @@ import numpy as np
 
 from ...analysis.anomalies.deviations import Deviation, clean, deviations_seen
 from ...analysis.forecast.limits import Forecast, time_to_limit
-from ...analysis.meaning.metric_kinds import Resource, meaning_of
+from ...analysis.meaning.lexicon import Resource
+from ...analysis.meaning.metric_kinds import meaning_of
 from ...analysis.root_cause.resources import fault_shown, waits_for_callee
 from ...domain.base import ServiceName, Value
 from ...domain.findings import FaultKind

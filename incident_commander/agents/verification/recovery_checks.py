@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from ...actions.catalogue import ActionSpec
 from ...actions.catalogue import MetricKind as CatalogueKind
 from ...analysis.anomalies.deviations import Deviation
-from ...analysis.meaning.metric_kinds import MetricKind
+from ...analysis.meaning.lexicon import MetricKind
 from ...analysis.root_cause.lead_rules.stopped_services import stop_of
 from ...domain.base import ServiceName
 from ...domain.plan import Check

@@ -13,7 +13,8 @@ import numpy as np
 
 from ...domain.findings import Anomaly
 from ...domain.telemetry import FloatArray, MetricSeries, Observations, from_epoch
-from ..meaning.metric_kinds import Meaning, meaning_of, words_in
+from ..meaning.lexicon import words_in
+from ..meaning.metric_kinds import Meaning, meaning_of
 from .excursions import Excursion, main_excursion
 from .materiality import materiality, noise_floor
 from .medians import SMOOTHING_POINTS

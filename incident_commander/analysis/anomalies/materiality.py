@@ -2,7 +2,8 @@
 
 import numpy as np
 
-from ..meaning.metric_kinds import Meaning, MetricKind, milliseconds
+from ..meaning.lexicon import MetricKind
+from ..meaning.metric_kinds import Meaning, milliseconds
 
 _FULL_CHANGE_OF_RATIO: dict[MetricKind, float] = {
     "errors": 0.05,

@@ -10,10 +10,8 @@ from typing import NamedTuple
 import numpy as np
 
 from ...domain.telemetry import FloatArray
-from .medians import MAD_TO_SIGMA, SMOOTHING_POINTS, median, row_medians, running_median
+from .medians import MAD_TO_SIGMA, SMOOTHING_POINTS, row_medians, running_median
 from .references import MIN_REFERENCE_POINTS, BoolArray, LengthArray, reference_lengths
-
-__all__ = ["MAX_VALUE", "THRESHOLD", "Screening", "compare", "median", "running_median", "screen", "smoothing_width"]
 
 THRESHOLD = 4.0
 """A smoothed point is abnormal if it is at least this many robust deviations from the baseline."""

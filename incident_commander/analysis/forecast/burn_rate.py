@@ -15,7 +15,7 @@ import numpy as np
 
 from ...domain.telemetry import FloatArray
 from ..anomalies.deviations import clean
-from ..anomalies.screening import running_median
+from ..anomalies.medians import running_median
 from .crossing import Forecast, first_passages, forecast_of
 
 _MINUTE = 60.0

@@ -17,7 +17,7 @@ import numpy.typing as npt
 
 from ...domain.telemetry import FloatArray
 from ..anomalies.deviations import clean
-from ..anomalies.screening import running_median
+from ..anomalies.medians import running_median
 from .continuation import IndexArray, continuations
 from .crossing import TINY, Forecast, first_passages, forecast_of
 from .trend_line import line_to_limit

@@ -14,7 +14,7 @@ from ...domain.files.toml import load_toml
 MeasureKind = Literal[
     "requests", "errors", "duration", "waiting", "usage", "limit", "backlog", "progress", "state", "restarts", "none"
 ]
-Signal = Literal[
+MetricKind = Literal[
     "latency",
     "errors",
     "traffic",
@@ -60,7 +60,7 @@ class Grammar(Value):
 
     rules: tuple[tuple[MeasureKind, str], ...]
     last_rules: tuple[tuple[MeasureKind, str], ...]
-    signals: dict[MeasureKind, tuple[tuple[Signal, str], ...]]
+    signals: dict[MeasureKind, tuple[tuple[MetricKind, str], ...]]
     resources: tuple[tuple[Resource, str], ...]
     topics: tuple[tuple[str, str], ...]
     outcome_labels: str
@@ -82,7 +82,7 @@ class Grammar(Value):
         rules = (*self.rules, *self.last_rules, *signal_rules, *self.resources, *self.topics)
         used = {tag for _, condition in rules for tag in re.findall(r"[\w:]+", condition)}
         known = {*self.groups, *_BUILT_IN_TAGS}
-        for prefix, values in (("kind", MeasureKind), ("signal", Signal), ("resource", Resource)):
+        for prefix, values in (("kind", MeasureKind), ("signal", MetricKind), ("resource", Resource)):
             known.update(f"{prefix}:{value}" for value in get_args(values))
         if unknown := used - known:
             raise ValueError(f"the rules use {', '.join(sorted(unknown))}; add these groups to [words]")

@@ -9,10 +9,7 @@ from functools import lru_cache
 from typing import Literal
 
 from .grammar import Measure, measure_of
-from .lexicon import Resource, first_match, grammar, words_in
-from .lexicon import Signal as MetricKind
-
-__all__ = ["NO_TROUBLE", "Meaning", "MetricKind", "Resource", "meaning_of", "milliseconds", "words_in"]
+from .lexicon import MetricKind, Resource, first_match, grammar
 
 Harm = Literal["up", "down", "either"]
 

@@ -7,7 +7,8 @@ from ...domain.telemetry import Observations
 from ..anomalies.deviations import Deviation, deviations_seen
 from ..call_graph import CallGraph, mentioned
 from ..logs.patterns import Pattern
-from ..meaning.metric_kinds import NO_TROUBLE, words_in
+from ..meaning.lexicon import words_in
+from ..meaning.metric_kinds import NO_TROUBLE
 from .resources import SIMULTANEOUS_SECONDS
 
 _PLATFORM_COMPONENT = re.compile(

@@ -7,7 +7,7 @@ import numpy as np
 from ...domain.findings import FaultKind
 from ...domain.telemetry import AlertSignal, FloatArray, MetricSeries
 from ..anomalies.deviations import clean, deviation_of_each
-from ..meaning.metric_kinds import words_in
+from ..meaning.lexicon import words_in
 from ..weights import fault_named
 from ..words import amount, quoted
 

@@ -8,7 +8,8 @@ from ...domain.base import ServiceName
 from ...domain.findings import FaultKind, Impact
 from ...domain.telemetry import MetricSeries, ServiceKind
 from ..anomalies.deviations import Deviation, clean
-from ..meaning.metric_kinds import Resource, meaning_of, words_in
+from ..meaning.lexicon import Resource, words_in
+from ..meaning.metric_kinds import meaning_of
 
 SIMULTANEOUS_SECONDS = 60.0
 """Onsets within this many seconds are treated as simultaneous, to allow for scraping, smoothing and propagation."""

@@ -11,7 +11,8 @@ import numpy as np
 from ....domain.base import ServiceName
 from ....domain.telemetry import FloatArray, MetricSeries
 from ....domain.texts.wording import metric_text
-from ...meaning.metric_kinds import Meaning, meaning_of, milliseconds, words_in
+from ...meaning.lexicon import words_in
+from ...meaning.metric_kinds import Meaning, meaning_of, milliseconds
 from ...words import amount
 
 MINUTE = 60.0

@@ -9,7 +9,8 @@ from ....domain.telemetry import MetricSeries, from_epoch
 from ....domain.texts.secret_patterns import redacted
 from ....domain.texts.wording import metric_of
 from ...meaning import Measure, measure_of
-from ...meaning.metric_kinds import meaning_of, words_in
+from ...meaning.lexicon import words_in
+from ...meaning.metric_kinds import meaning_of
 from ...words import amount
 from ..observation import Observation
 from .baseline import LevelShift, SplitSeries

@@ -3,7 +3,8 @@
 from ....domain.base import ServiceName
 from ....domain.telemetry import Observations
 from ...call_graph import CallGraph
-from ...meaning.metric_kinds import MetricKind, meaning_of
+from ...meaning.lexicon import MetricKind
+from ...meaning.metric_kinds import meaning_of
 
 
 def edge_services(telemetry: Observations, graph: CallGraph) -> tuple[ServiceName, ...]:

@@ -6,7 +6,7 @@ from ....domain.base import ServiceName
 from ...anomalies.deviations import Deviation
 from ...call_graph import CallGraph
 from ...clues import DECISIVE, SLIGHT, STRONG, Clue, Lead
-from ...meaning.metric_kinds import words_in
+from ...meaning.lexicon import words_in
 from ...words import multiple, sentence
 from ..reading import IncidentReading
 from ..registry import lead_rule

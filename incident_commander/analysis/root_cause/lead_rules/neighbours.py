@@ -6,7 +6,7 @@ from ....domain.base import ServiceName
 from ....domain.telemetry import LogRecord
 from ...anomalies.deviations import Deviation
 from ...clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
-from ...meaning.metric_kinds import words_in
+from ...meaning.lexicon import words_in
 from ...weights import says
 from ...words import multiple, quoted, sentence
 from ..reading import IncidentReading

@@ -7,7 +7,7 @@ import numpy as np
 
 from ....domain.telemetry import FloatArray, MetricSeries
 from ...anomalies.deviations import clean
-from ...anomalies.screening import running_median
+from ...anomalies.medians import running_median
 
 _MIN_SAMPLES = 20
 """With fewer samples, the usual level cannot be told apart from the current one."""

@@ -17,7 +17,8 @@ from ....domain.base import ServiceName
 from ....domain.telemetry import MetricSeries
 from ...anomalies.deviations import Deviation
 from ...clues import Clue, Passing
-from ...meaning.metric_kinds import meaning_of, words_in
+from ...meaning.lexicon import words_in
+from ...meaning.metric_kinds import meaning_of
 from ...words import multiple
 from ..reading import IncidentReading
 from ..registry import shared_lead_rule

@@ -7,7 +7,7 @@ import numpy as np
 import numpy.typing as npt
 
 from ....domain.telemetry import FloatArray
-from ...anomalies.screening import median
+from ...anomalies.medians import median
 
 Harm = Literal["latency", "errors"]
 """A symptom that passes from a callee to its callers."""

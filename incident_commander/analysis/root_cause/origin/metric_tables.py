@@ -7,7 +7,8 @@ import numpy as np
 
 from ....domain.telemetry import FloatArray, MetricSeries
 from ...anomalies.deviations import clean
-from ...meaning.metric_kinds import MetricKind, meaning_of, milliseconds, words_in
+from ...meaning.lexicon import MetricKind, words_in
+from ...meaning.metric_kinds import meaning_of, milliseconds
 from .excess_errors import CallMetrics, Harm
 
 _MIN_REFERENCE_ROWS = 12
