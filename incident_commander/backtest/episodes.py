@@ -13,6 +13,7 @@ from ..domain.plan import Action
 from ..domain.reason_codes import coded_reason
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.missing_data import missing_data
 from ..domain.texts.titles import diagnosis_title
 
 
@@ -52,6 +53,7 @@ class Episode(Value):
         action: The action that would have run if its trust level had allowed it.
         held: The reason why no action would have run.
         unseen: The kinds of telemetry that were missing.
+        missing_data: What could not be read, if the cause is not known.
     """
 
     incident: IncidentId
@@ -68,6 +70,7 @@ class Episode(Value):
     action: Action | None = None
     held: str = ""
     unseen: tuple[str, ...] = ()
+    missing_data: str = Field(default="", exclude_if=lambda text: not text)
 
     @property
     def name(self) -> str:
@@ -107,6 +110,7 @@ def episodes_of(record: IncidentRecord) -> Iterator[Episode]:
             action=_held_back(acting) if acting else None,
             held="" if acting else _why_not(counted, events, has_ended=end is not None),
             unseen=_unseen(counted),
+            missing_data=missing_data(counted.diagnosis) if counted else "",
         )
 
 

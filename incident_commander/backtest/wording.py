@@ -3,6 +3,7 @@
 from ..domain.base import Value
 from ..domain.telemetry import Window
 from ..domain.texts import wording as text
+from .episodes import Episode
 from .outcomes import NOBODY, EpisodeOutcome
 from .report import Range, Report, Row, Tally
 
@@ -77,7 +78,7 @@ def row_text(row: Row) -> RowText:
         paged=f"{episode.paged_at:%Y-%m-%d %H:%M}",
         title=episode.title,
         cause=(_capital(cause.words) if cause.fault else cause.words) if cause else "No cause found",
-        cause_note="; ".join(filter(None, notes)) or ("metrics missing" if "metrics" in episode.unseen else ""),
+        cause_note="; ".join(filter(None, (*notes, _missing_data(episode)))),
         naming=_NAMINGS[row.named] if row.named else "",
         action=text.action_text(episode.action) if episode.action else "Nothing",
         action_note=(after or "at the page") if episode.action else episode.held,
@@ -153,3 +154,9 @@ def _happened(outcome: EpisodeOutcome | None) -> str:
 
 def _capital(said: str) -> str:
     return said[:1].upper() + said[1:]
+
+
+def _missing_data(episode: Episode) -> str:
+    """Say what could not be read. A report of an earlier version has only the kinds of telemetry."""
+    has_no_metrics = episode.cause is None and "metrics" in episode.unseen
+    return episode.missing_data or ("metrics missing" if has_no_metrics else "")

@@ -114,3 +114,9 @@ def test_a_fault_without_an_alert_does_not_take_the_incident_of_the_next() -> No
 
 def test_text_from_outside_cannot_steer_a_terminal() -> None:
     assert "\x1b" not in "".join(report_lines(report_of(DAY, [episode(title="a\x1b[2Jb")], [])))
+
+
+def test_what_could_not_be_read_stands_next_to_an_episode_without_a_cause() -> None:
+    blind = episode().updated({"cause": None, "missing_data": "Missing data: Prometheus timed out."})
+    (line,) = (each for each in report_lines(report_of(DAY, [blind], [])) if "No cause found" in each)
+    assert "Prometheus timed out" in line

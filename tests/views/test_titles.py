@@ -74,7 +74,7 @@ def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
         "notification": body_of(record, (), "https://ops.example", NOW),
         "Slack": str(escalation(record.incident, "", "https://ops.example", diagnosis)),
         "card": content._cause(record),
-        "band": situation._cause(record),
+        "band": str(situation._outage(record)),
         "agent": finding_of("diagnosis", record).text,
         "MCP": f"{explained.title} {explained.cause} {explained.missing_data}",
         "diagnose": " ".join(printed.partition("\n\n")[0].split()),

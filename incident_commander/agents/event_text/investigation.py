@@ -168,7 +168,7 @@ def ai_answers_text(answers: AiAnswers) -> str:
     if answers.severity is not None:
         parts.append(f"severity {answers.severity.severity} ({_answered_by(answers, 'classify')})")
     if answers.pattern is not None:
-        parts.append(f"{answers.pattern.category or 'no answer pattern'} ({_answered_by(answers, 'match')})")
+        parts.append(f"{answers.pattern.category or 'no known pattern'} ({_answered_by(answers, 'match')})")
     if answers.analysis is not None:
         parts.append(f"suspected {_suspects(answers.analysis.suspicions)} ({_answered_by(answers, 'analyse')})")
     if answers.investigation is not None:

@@ -160,6 +160,7 @@ def _outage(row: ShownRow) -> rx.Component:
     )
     return rx.el.div(
         rx.el.p(row.outage.cause, class_name="outage-cause"),
+        rx.cond(row.outage.missing != "", rx.el.p(row.outage.missing, class_name="outage-missing")),
         rx.cond(row.step > 0, rx.el.p(*steps, class_name="outage-steps"), rx.el.p(row.outage.next_step)),
         rx.cond(row.plot.title != "", rx.el.div(chart(row.plot, legend=rx.fragment()), class_name="demo-plot")),
         class_name="outage",

@@ -46,6 +46,7 @@ class OutageView(Value):
 
     id: str = ""
     cause: str = ""
+    missing: str = ""
     next_step: str = ""
 
 
@@ -88,7 +89,7 @@ class Situation:
         if self._found and self._found[0].severity == "critical":
             async with database.read() as unit:
                 plots = incident_plots(record, await load_snapshot(unit, record.incident.id))
-            card = OutageView(id=record.incident.id, cause=_cause(record), next_step=text.full_stop(next_step(record)))
+            card = _outage(record)
             self._card = card, plots[0].updated({"name": "outage-plot", "rows": ()}) if plots else ChartView()
 
     def views(self, now: datetime) -> tuple[StatusBand, OutageView, ChartView]:
@@ -110,9 +111,13 @@ class Situation:
         return incident.id, incident.severity, incident.taken_by, group
 
 
-def _cause(record: IncidentRecord) -> str:
-    """State the title of the diagnosis, and the missing data if the cause is not known."""
-    return text.paragraph(cause_summary(record) or "The root cause is not known yet.", missing_data(record.diagnosis))
+def _outage(record: IncidentRecord) -> OutageView:
+    return OutageView(
+        id=record.incident.id,
+        cause=cause_summary(record) or "The root cause is not known yet.",
+        missing=missing_data(record.diagnosis),
+        next_step=text.full_stop(next_step(record)),
+    )
 
 
 def _headline(incident: Incident, group: Group, count: int, handed_to: str, now: datetime) -> str:
