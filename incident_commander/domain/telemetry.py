@@ -14,7 +14,7 @@ from typing import Literal, Self, TypeVar
 
 import numpy as np
 import numpy.typing as npt
-from pydantic import Field
+from pydantic import Field, model_validator
 
 from .account import AccountState, ApiCall
 from .alert import Alert
@@ -401,6 +401,7 @@ class Service(Value):
         runs_on: The names of its machines.
         aliases: Other names and addresses that mean this service.
         groups: The names that it shares with other services, such as a tag. Earlier versions used them as its name.
+        calls_known: Whether the topology lists every service that this one calls. Discovery finds only some calls.
     """
 
     name: ServiceName
@@ -410,6 +411,7 @@ class Service(Value):
     runs_on: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
     aliases: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
     groups: tuple[str, ...] = Field(default=(), exclude_if=lambda names: not names)
+    calls_known: bool = Field(default=True, exclude_if=lambda is_known: is_known)
 
 
 class AccountNames(Value):
@@ -461,7 +463,6 @@ class Topology(Value):
         not_services: Names in the telemetry that are not services, such as those of exporters.
         not_calls: The calls that a person has ruled out.
         is_stated: Whether a person wrote this topology, so that it takes precedence over others.
-        is_partial: Whether it comes from discovery or from corrections to it, so that calls are probably missing.
         accounts: The AWS accounts and regions that were read. They are not stored.
     """
 
@@ -474,8 +475,35 @@ class Topology(Value):
     not_services: tuple[str, ...] = Field(default=(), exclude_if=lambda values: not values)
     not_calls: tuple[tuple[ServiceName, ServiceName], ...] = Field(default=(), exclude_if=lambda values: not values)
     is_stated: bool = Field(default=False, exclude_if=lambda value: not value)
-    is_partial: bool = Field(default=False, exclude_if=lambda value: not value)
     accounts: tuple[AccountNames, ...] = Field(default=(), exclude=True)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _accept_is_partial(cls, data: object) -> object:
+        """Accept `is_partial`, with which version 0.4 said that the calls of no service are known."""
+        if not isinstance(data, dict) or "is_partial" not in data:
+            return data
+        fields = {key: value for key, value in data.items() if key != "is_partial"}
+        return dict(cls.model_validate(fields).with_unknown_calls()) if data["is_partial"] else fields
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether the calls of any listed service may be incomplete."""
+        return not all(service.calls_known for service in self.services)
+
+    def with_unknown_calls(self) -> "Topology":
+        """Return the topology as discovery reports one: any service may have more calls than those that are listed."""
+        listed = {service.name for service in self.services}
+        unlisted = sorted({name for call in self.calls for name in call} - listed)
+        services = (*self.services, *(Service(name=name, kind="unknown") for name in unlisted))
+        return self.updated({"services": tuple(each.updated({"calls_known": False}) for each in services)})
+
+    def services_with_known_calls(self) -> frozenset[ServiceName]:
+        """Return the services whose calls are all listed. A topology without any call says nothing about calls."""
+        if not self.calls:
+            return frozenset()
+        names = {service.name for service in self.services}.union(*self.calls)
+        return frozenset(names - {service.name for service in self.services if not service.calls_known})
 
     def main_names(self) -> dict[str, ServiceName]:
         """Return the service that each name or address means, keyed in lower case."""

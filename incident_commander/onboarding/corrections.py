@@ -64,7 +64,8 @@ def with_corrections(sources: Sources, saved: Statements) -> Sources:
     stated = statements_of(each for each in renamed if each.subject not in decided).topology("Setup page")
     tiers = {each.name: each.tier for each in file.services}  # merging would replace them with the default tier
     services = tuple(each.updated({"tier": tiers.get(each.name, each.tier)}) for each in stated.services)
-    corrections = _Stated(stated.updated({"services": services, "is_partial": True}))
+    # A correction adds or removes single calls, so it is no complete list.
+    corrections = _Stated(stated.updated({"services": services}).with_unknown_calls())
     return replace(sources, topology=(*sources.topology, corrections))
 
 

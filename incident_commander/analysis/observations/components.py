@@ -33,20 +33,14 @@ _WORD_SEPARATOR = re.compile(r"[^\w-]+|_")
 
 
 class Components:
-    """The services and machines that observations can be about.
-
-    Attributes:
-        is_discovered: Whether the topology was discovered, so that it may lack services and calls.
-        is_partial: Whether calls may be missing, because the topology was discovered or has none.
-    """
+    """The services and machines that observations can be about."""
 
     def __init__(
         self, topology: Topology, graph: CallGraph, names: Iterable[ServiceName], serving: Set[ServiceName]
     ) -> None:
         """`serving` holds the services that are known to answer requests."""
         self.graph = graph
-        self.is_discovered = topology.is_partial
-        self.is_partial = topology.is_partial or not topology.calls
+        self._with_known_calls = topology.services_with_known_calls()
         self._draft = Draft(topology)
         # A database that is named after its host is still a database.
         self.machines = frozenset(ServiceName(each.name) for each in topology.machines).difference(self._draft.services)
@@ -91,8 +85,8 @@ class Components:
         return self.kind_of(name) in _STORES
 
     def are_twins(self, one: ServiceName, other: ServiceName) -> bool:
-        """Return whether two discovered stores run the same program, as a primary and its replica do."""
-        if not (self.is_discovered and self.is_store(one) and self.is_store(other)):
+        """Return whether two stores may be a primary and its replica: one program, and no known relation."""
+        if not (self.is_store(one) and self.is_store(other)) or self.are_calls_known(one, other):
             return False
         its_program = self._draft.services[one].program
         return bool(its_program) and its_program == self._draft.services[other].program
@@ -108,13 +102,16 @@ class Components:
         """Return the services that a service is known to call."""
         return self.graph.callees.get(name, frozenset())
 
+    def are_calls_known(self, *names: ServiceName) -> bool:
+        """Return whether every call of each of these components is known. A machine calls nothing."""
+        return all(name in self._with_known_calls or name in self.machines for name in names)
+
     def may_call(self, name: ServiceName) -> frozenset[ServiceName]:
         """Return the services that a service may call although no call is known.
 
-        In a discovered graph, somebody must call the services that have no known caller, and applications may use any
-        store.
+        Somebody must call the services that have no known caller, and an application may use any store.
         """
-        if not self.is_discovered:
+        if self.are_calls_known(name):
             return frozenset()
         return self._plausible_callees(name) - self.callees(name) - {name}
 
@@ -140,8 +137,7 @@ class Components:
         neighbours = self.graph.callers.get(queue, frozenset()) | self.callees(queue)
         if workers & neighbours:
             return workers & neighbours
-        calls_may_be_missing = self.is_partial or not neighbours
-        return workers if calls_may_be_missing else frozenset()
+        return frozenset(name for name in workers if not neighbours or not self.are_calls_known(name))
 
     def machines_of(self, name: ServiceName) -> frozenset[ServiceName]:
         """Return the machines that a service runs on. If the system has only one, everything runs on it."""
@@ -266,9 +262,7 @@ class Components:
 
     def external_host(self, text: str) -> str:
         """Return a host that a text names and that is no known component, or an empty string."""
-        match = _PUBLIC_HOST.search(text.lower())
-        if match is None and self.is_discovered:
-            match = _CALLED_HOST.search(text.lower())
+        match = _PUBLIC_HOST.search(text.lower()) or _CALLED_HOST.search(text.lower())
         if match is None or self._is_known_host(match[1]):
             return ""
         return match[1]

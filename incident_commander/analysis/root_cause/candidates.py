@@ -120,18 +120,16 @@ def _add_lead(lead: Lead, candidates: _Candidates) -> None:
 def _external_services(reading: IncidentReading) -> set[ServiceName]:
     """Return the services that appear to be external.
 
-    Such a service is called by others, but has no outgoing calls, logs, deployments or resource metrics. The result is
+    Such a service is known to call nothing, and has no logs, deployments or resource metrics. The result is
     empty if the internal services also lack this telemetry, because its absence then proves nothing.
     """
-    if reading.components.is_discovered:
-        return set()
     telemetry, calling = reading.telemetry, reading.graph.callees.keys()
     internal = {each.service for each in telemetry.metrics if meaning_of(each.metric, each.unit).kind == "saturation"}
     internal |= {change.service for change in telemetry.changes if change.service and change.kind == "deploy"}
     with_logs = _services_with_logs(reading)
     if not internal and len(with_logs & calling) < _MIN_LOGGING_SHARE * len(calling):
         return set()
-    return reading.graph.callers.keys() - calling - internal - with_logs
+    return set(filter(reading.components.are_calls_known, reading.graph.callers.keys() - calling - internal - with_logs))
 
 
 def _services_with_logs(reading: IncidentReading) -> set[ServiceName]:
@@ -149,7 +147,7 @@ def _origin_clues(reading: IncidentReading) -> dict[ServiceName, Clue]:
     """Follow the added latency or errors down from the alerting service that is nearest to customers."""
     telemetry, graph = reading.telemetry, reading.graph
     starts = [service for service in reading.alerting if service in graph.callees]
-    if not starts or reading.components.is_discovered:
+    if not starts:
         return {}
     start = max(starts, key=lambda name: (name in reading.symptomatic, len(graph.dependencies(name)), name))
     watched = {meaning_of(name).kind for alert in telemetry.alerts if alert.service == start for name in alert.metrics}

@@ -45,7 +45,7 @@ def _shows_fault(candidate: Candidate, context: CauseContext) -> bool:
     if context.requests.suspects():
         return True
     signals = {clue.signal for lead in leads for clue in lead.clues}
-    is_discovered = reading.components.is_discovered
+    is_discovered = not (reading.components.are_calls_known(service) or reading.components.is_store(service))
     if signals - {"alerts"} and not (is_discovered and candidate.fault in _WAITING_FAULTS):
         return True
     uses_up_resource = candidate.resource_strength > 0 and candidate.resource not in WAITING

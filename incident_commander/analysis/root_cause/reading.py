@@ -115,6 +115,11 @@ class IncidentReading:
         return self._services_measuring("latency", "errors")
 
     @cached_property
+    def traced(self) -> frozenset[ServiceName]:
+        """The services that have spans."""
+        return frozenset(span.service for span in self.telemetry.traces)
+
+    @cached_property
     def with_telemetry(self) -> frozenset[ServiceName]:
         """The services that have any metrics or logs."""
         with_logs = {record.service for record in self.telemetry.logs}

@@ -71,8 +71,8 @@ def _is_missed(service: ServiceName, reading: IncidentReading) -> bool:
     callers = set(reading.graph.dependents(service))
     if failing & callers:
         return True
-    if reading.components.is_partial and failing - {service}:
-        return True
+    if not reading.components.are_calls_known(*(failing - {service})):
+        return True  # a failing service may be a caller that nobody knows of
     if callers:
         return callers.isdisjoint(reading.series)
     return not any(service in reading.components.may_call(name) for name in reading.series)

@@ -199,7 +199,7 @@ def _has_trigger(observations: Sequence[Observation], below: Mapping[Observation
 def _has_no_hidden_calls(main: Observation, reading: IncidentReading) -> bool:
     """Return whether a component cannot be waiting for a dependency that nobody knows of."""
     components = reading.components
-    return not components.is_partial or components.is_store(main.about) or main.kind == "hung"
+    return components.are_calls_known(main.about) or components.is_store(main.about) or main.kind == "hung"
 
 
 def _is_unnoticed_outage(main: Observation, reading: IncidentReading) -> bool:

@@ -19,7 +19,7 @@ def leading_suspects(telemetry: Observations) -> tuple[ServiceName, ...]:
 
     The order is: the alerting services, the first abnormal dependency, recently deployed dependencies, the other
     abnormal dependencies, the consumers of affected queues, and everything else that an affected service depends on.
-    If the graph was discovered, calls are probably missing, so the remaining services follow.
+    If any of these may have calls that are not known, the remaining services follow.
     """
     graph = call_graph(telemetry)
     topology = telemetry.topology
@@ -33,7 +33,7 @@ def leading_suspects(telemetry: Observations) -> tuple[ServiceName, ...]:
     # Many services become abnormal in a large outage, and must not crowd out the releases that may be the cause.
     suspects = [*alerting, *abnormal[:1], *deployed, *abnormal]
     suspects += _connected_services([*alerting, *abnormal], telemetry, graph)
-    if topology.is_partial:
+    if not suspects or not topology.services_with_known_calls().issuperset(suspects):
         suspects += [service.name for service in topology.services]
     return tuple(dict.fromkeys(suspects))[:MAX_SUSPECTS]
 

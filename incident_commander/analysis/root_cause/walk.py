@@ -64,7 +64,7 @@ def walk_from_alerts(reading: IncidentReading, dependencies: Dependencies, state
             return 1.0
         if name in possibly_linked:
             return POSSIBLE_PATH_WEIGHT
-        return _UNKNOWN_PATH_WEIGHT if reading.components.is_partial else _NO_PATH_WEIGHT
+        return _NO_PATH_WEIGHT if reading.components.are_calls_known(*linked) else _UNKNOWN_PATH_WEIGHT
 
     strengths = {name: state.strength * path_weight(name) for name, state in states.items()}
     return Walk(dependencies, states, linked, strengths)

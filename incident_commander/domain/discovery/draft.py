@@ -74,7 +74,7 @@ class Draft:
             return None
         if name.lower() not in self._names:
             new = self._names[name.lower()] = ServiceName(name)
-            self.services[new] = Service(name=new, kind="unknown")
+            self.services[new] = Service(name=new, kind="unknown", calls_known=False)
             self._inferred.append(Inference(service=new, about="service", reason=reason))
         return self._names[name.lower()]
 

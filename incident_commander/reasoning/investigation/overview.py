@@ -101,7 +101,7 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
     )
     names.update(e.service for part in (seen.discovered, seen.traces, seen.changes) for e in part if e.service)
     known = seen.topology.main_names() | {name.lower(): name for name in names}
-    return Overview(sections, onset, known, None if reading.components.is_partial else reading.graph)
+    return Overview(sections, onset, known, reading.graph if reading.components.are_calls_known(*reading.names) else None)
 
 
 def _onset(reading: IncidentReading) -> datetime:
@@ -202,7 +202,7 @@ def _unmonitored(reading: IncidentReading) -> Iterator[str]:
     for what, have in (("metrics", measured), ("log lines", {each.service for each in seen.logs})):
         if lacking := sorted(reading.names - have):
             yield f"There are no {what} of {some_of(lacking, _MOST_NAMED) if have else 'any component'}."
-    if reading.components.is_partial:
+    if not reading.components.are_calls_known(*reading.names):
         yield "The list of calls is probably incomplete. A call with a question mark is only assumed."
     yield from (f"{each.about}: {each.what}." for each in reading.observations if each.kind == "unmonitored")
     yield from dict.fromkeys(f"{each.signal}: {each.reason}" for each in seen.gaps)

@@ -27,13 +27,17 @@ def with_assumed_calls(topology: Topology, parts: Iterable[Topology]) -> Topolog
     if len(draft.services) > MOST_SERVICES:
         return draft.topology()
     draft.route_through_poolers()
-    listing = (part.established() for part in parts if not (part.is_stated and part.is_partial))
-    listed = {draft.named(caller) for part in listing for caller, _ in part.calls}
+    listed = {draft.named(caller) for part in parts for caller in _listed_callers(part)}
     callers = [name for name in draft.services if name not in listed]
     for name in callers:
         _add_needs(draft, name)
     _connect_applications(draft, callers)
     return draft.topology()
+
+
+def _listed_callers(part: Topology) -> set[ServiceName]:
+    callers = {caller for caller, _ in part.established().calls}
+    return callers & part.services_with_known_calls() if part.is_stated else callers
 
 
 def _add_needs(draft: Draft, caller: ServiceName) -> None:

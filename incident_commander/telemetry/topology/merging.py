@@ -28,6 +28,8 @@ def merged_topology(parts: Sequence[Topology]) -> Topology:
     for service in (each for part in ordered if part.inferred for each in part.services):
         first = services.get(service.name, service)
         services[service.name] = _completed(first, service).updated({"tier": first.tier})
+    with_known_calls = _with_known_calls(ordered)
+    services = {name: each.updated({"calls_known": name in with_known_calls}) for name, each in services.items()}
     calls = dict.fromkeys(call for part in ordered for call in part.calls if not_services.isdisjoint(call))
     merged = Topology(
         services=tuple(each for name, each in services.items() if name not in not_services),
@@ -37,7 +39,6 @@ def merged_topology(parts: Sequence[Topology]) -> Topology:
         machines=_machines(each for part in ordered for each in part.machines),
         not_services=tuple(sorted(not_services)),
         not_calls=tuple(sorted(not_calls)),
-        is_partial=any(part.is_partial for part in parts),
         accounts=tuple(each for part in ordered for each in part.accounts),
     )
     if not (inferred := [*reasons, *(each for part in ordered for each in part.inferred)]):
@@ -48,6 +49,17 @@ def merged_topology(parts: Sequence[Topology]) -> Topology:
     remaining -= {(name, "tool", "") for name in denied}
     unique = {each.key: each for each in reversed(inferred) if each.key in remaining}
     return merged.updated({"inferred": tuple(reversed(unique.values()))})
+
+
+def _with_known_calls(parts: Sequence[Topology]) -> set[ServiceName]:
+    """Return the services whose calls a person has listed, or that no source reports with calls that may be missing.
+
+    Discovery finds servers that traces and the platform's inventory do not know of, so its doubt prevails over them.
+    """
+    by_person = {name for part in parts if part.is_stated for name in part.services_with_known_calls()}
+    trusted = {each.name for part in parts for each in part.services if each.calls_known}
+    doubted = {each.name for part in parts if not part.is_stated for each in part.services if not each.calls_known}
+    return by_person | (trusted - doubted)
 
 
 def _better_names(parts: Sequence[Topology]) -> tuple[dict[str, ServiceName], list[Inference]]:

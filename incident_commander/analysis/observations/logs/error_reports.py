@@ -137,7 +137,7 @@ def _external_host(clearest: NewError, similar: Sequence[NewError], components: 
 def _about_external_host(observation: Observation, host: str, components: Components) -> Observation:
     """Restate an error as one of a third party, or of a server that discovery has missed."""
     observation = replace(observation, is_vague=False, is_placed=True)
-    if components.is_discovered and observation.kind in CONNECTING:
+    if observation.kind in CONNECTING and not components.are_calls_known(observation.source):
         return replace(observation, kind="unknown_host", about=ServiceName(host))
     if observation.kind == "rate_limited":
         return observation

@@ -61,7 +61,7 @@ def _new_error(group: MessageGroup, timeline: LogTimeline, components: Component
     earlier_count = len(group.messages) - len(recent)
     example = recent[len(recent) // 2].text
 
-    reason = _reason(group, example, is_novel=components.is_discovered and _is_novel(group, recent, timeline))
+    reason = _reason(group, example, is_novel=_is_novel(group, recent, timeline))
     if reason is None or _is_response_to_alert(group, reason, recent, timeline.period):
         return None
     is_new_restart = reason.kind == "changed" and earlier_count <= MAX_EARLIER_RESTART_LINES

@@ -29,10 +29,8 @@ def read_series(telemetry: Observations, period: Period, components: Components)
     standard = frozenset(telemetry.metrics)
     for service, all_series in by_service.items():
         metrics = _metrics_with_baseline(all_series, standard, period)
-        # Other rules judge the standard resource metrics of a service, and can tell a leak from a faulty gauge.
-        resources = [metric for metric in metrics if components.is_discovered or not metric.is_standard]
         observations = (
-            *read_limits(service, resources, components),
+            *read_limits(service, metrics, components),
             *read_slow_scrapes(service, all_series, metrics, components),
             *_read_shifts(metrics, components),
         )

@@ -12,7 +12,7 @@ from ..context import Candidate, CauseContext
 from ..links import affected_by
 from ..reading import IncidentReading
 from ..registry import rule
-from .topology import MAX_LISTED_SERVICES, graph_certainty
+from .topology import MAX_LISTED_SERVICES, certainty_of_no_path
 
 _MIN_LATENCY_SHARE = 0.05
 """The share of an alerting service's added latency that a dependency must add. It is low, since calls can repeat."""
@@ -60,7 +60,7 @@ def no_path_to_alert(candidate: Candidate, context: CauseContext) -> Iterator[Cl
     )
     if not alerting:
         return
-    strength = 1.0 if is_harmless and candidate.deviation else graph_certainty(reading)
+    strength = 1.0 if is_harmless and candidate.deviation else certainty_of_no_path(alerting, reading)
     if context.defect_lead(candidate):
         strength *= SUPPORTING  # the lead to a defect has already been discounted for this
     names = listed(alerting[:MAX_LISTED_SERVICES])

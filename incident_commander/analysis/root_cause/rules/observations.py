@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from ....domain.base import ServiceName
 from ....domain.findings import FaultKind
 from ....domain.telemetry import LAST_WORDS
+from ....domain.texts.fault_texts import cause_phrase
 from ...clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
 from ...defects.detected import PROBABLE
 from ...meaning.observation_kinds import observation_kind
@@ -14,10 +15,11 @@ from ..context import Candidate, CauseContext
 from ..reading import MAX_ALERT_DELAY_SECONDS, IncidentReading
 from ..registry import rule, shared_lead_rule
 from ..requirements import has_evidence_for
+from ..resources import WAITING
 
 _MEASURED_SYMPTOMS = frozenset(("slow", "failing", "busy", "demand"))
 """The kinds of observation that only repeat what an alert about latency or errors says."""
-_SYMPTOMS = _MEASURED_SYMPTOMS | {"idle", "held", "error"}
+_SYMPTOMS = _MEASURED_SYMPTOMS | {"idle", "held", "error", "new_message"}
 """The kinds of observation that show that a component has a problem, but not which."""
 
 _MIN_LEAD_STRENGTH = 0.25
@@ -37,6 +39,10 @@ _CONVINCING_STRENGTH = 0.7
 """The strength at which an observation about a dependency counts in full against its callers."""
 _SPECIFIC_LEAD_STRENGTH = 1.6
 """The strength against a bare symptom if there is a specific lead. It outweighs the symptom and the alert together."""
+_MIN_LARGE_RESOURCE_STRENGTH = 0.5
+"""The strength at which a rise in the use of a resource is large. A clear rise without a known limit reaches it."""
+_MAX_ONSET_DIFFERENCE_SECONDS = 120.0
+"""How close to the onset a rise must begin to be at the right time. Rates are averaged over about this long."""
 _MAX_LAST_WORDS_LENGTH = 320
 _MAX_STATUS_LENGTH = 160
 
@@ -89,18 +95,18 @@ def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterato
 
 @rule
 def clearer_fault(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    """Doubt a cause without a clear fault of its own, if another component has one or offers a more specific lead."""
+    """Doubt a cause without a clear fault, if another component has one, or at least a large change of its own."""
     service = candidate.service
-    if not context.reading.components.is_discovered:
-        return
     if context.walk.ends_at(service) or context.defect_lead(candidate) or context.blamed_change(service):
         return
     if ends := context.walk.ends:
         yield Clue("topology", f"A clearer fault explains the alert: {ends[0].main.claim}.")
         return
-    specific = [each for each in context.reading.observations if _is_specific_lead(each)]
-    if specific and not candidate.lead_strength and all(each.about != service for each in specific):
-        yield Clue("topology", f"There is a more specific lead: {specific[0].claim}.", _SPECIFIC_LEAD_STRENGTH)
+    changes = _own_changes(context)
+    has_own_evidence = service in changes or candidate.lead_strength or service in context.requests.suspects()
+    if changes and not has_own_evidence:
+        strongest = next(iter(changes.values()))
+        yield Clue("topology", f"There is a more specific lead: {strongest}.", _SPECIFIC_LEAD_STRENGTH)
 
 
 @rule
@@ -129,8 +135,18 @@ def _fault_stated_by(observation: Observation, reading: IncidentReading) -> Faul
     return None if observation.is_effect or observation.kind == "down" else "unknown"
 
 
-def _is_specific_lead(observation: Observation) -> bool:
-    return observation.kind not in _MEASURED_SYMPTOMS and observation.strength >= _MIN_LEAD_STRENGTH
+def _own_changes(context: CauseContext) -> dict[ServiceName, str]:
+    """Return the components in which more than latency and errors changed when the problem began, and what changed."""
+    changes: dict[ServiceName, str] = {}
+    for observation in context.reading.observations:
+        if observation.kind not in _MEASURED_SYMPTOMS and observation.strength >= _MIN_LEAD_STRENGTH:
+            changes.setdefault(observation.about, observation.claim)
+    for candidate in context.observed:
+        is_timely = abs(candidate.onset - context.reading.period.onset) <= _MAX_ONSET_DIFFERENCE_SECONDS
+        is_large = candidate.resource_strength >= _MIN_LARGE_RESOURCE_STRENGTH and candidate.resource not in WAITING
+        if is_large and is_timely and not context.routine_on(candidate):
+            changes.setdefault(candidate.service, cause_phrase(candidate.fault, candidate.service))
+    return changes
 
 
 def _overlap_discount(service: ServiceName, context: CauseContext) -> float:
@@ -142,10 +158,11 @@ def _overlap_discount(service: ServiceName, context: CauseContext) -> float:
     if _has_probable_defect(context.reading):
         return _DEFECT_DISCOUNT
     observations = context.walk.states[service].observations
-    if context.reading.components.is_discovered or not all(map(_is_symptom, observations)):
+    is_covered = service in context.origin or service in context.reading.traced
+    if not is_covered or not all(map(_is_symptom, observations)):
         return 1.0
     has_other_source = any(
-        each.source != service or (each.signal == "logs" and each.kind != "error") for each in observations
+        each.source != service or (each.signal == "logs" and each.kind not in ("error", "new_message")) for each in observations
     )
     return SUPPORTING if has_other_source and service not in context.origin else 0.0
 

@@ -43,7 +43,7 @@ def misses_symptoms(candidate: Candidate, context: CauseContext) -> Iterator[Clu
     reachable = affected_by(candidate, context)
     if unexplained := [name for name in others if name not in reachable]:
         names = listed(unexplained[:MAX_LISTED_SERVICES])
-        strength = _share_of_symptoms(unexplained, others) * graph_certainty(context.reading)
+        strength = _share_of_symptoms(unexplained, others) * certainty_of_no_path(unexplained, context.reading)
         yield Clue("topology", f"A fault in {candidate.service} does not explain the problems in {names}.", strength)
 
 
@@ -120,9 +120,10 @@ def share_not_queued(services: Iterable[ServiceName], context: CauseContext) -> 
     return 1.0 - queued_share
 
 
-def graph_certainty(reading: IncidentReading) -> float:
-    """Return the confidence that a missing edge in the call graph means that one service does not call another."""
-    return SUPPORTING if reading.components.is_partial else 1.0
+def certainty_of_no_path(callers: Iterable[ServiceName], reading: IncidentReading) -> float:
+    """Return how certain it is that some services depend on nothing but their known dependencies."""
+    on_the_way = {name for caller in callers for name in (caller, *reading.graph.dependencies(caller))}
+    return 1.0 if reading.components.are_calls_known(*on_the_way) else SUPPORTING
 
 
 def _other_symptomatic(candidate: Candidate, context: CauseContext) -> dict[ServiceName, float]:
