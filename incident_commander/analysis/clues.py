@@ -29,12 +29,14 @@ class Clue:
         what: The observation as a sentence.
         strength: How fully the rule applies, up to 1. It is negative if the observation contradicts the cause.
         at: When the observed event began in seconds since the epoch, or None if it began with the problem.
+        is_hint: Whether it only suggests the cause, as a bare status code does. A hint is never proof.
     """
 
     signal: Signal
     what: str
     strength: float = 1.0
     at: float | None = None
+    is_hint: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,12 +19,12 @@ WRONG = plan("raise_pool", "orders", "connection_pool_exhaustion")
 BACK = plan("rollback", "orders-db", "connection_pool_exhaustion", reference=GUILTY.reference)
 
 
-def test_the_cause_is_confirmed_with_evidence_for_and_the_blast_radius() -> None:
+def test_the_cause_is_likely_with_evidence_for_and_the_blast_radius() -> None:
     findings = diagnosis.examine(case_of(observe(cascade())))
     cause = findings.diagnosis.cause
     assert cause is not None
     assert (cause.service, cause.fault) == ("orders-db", "connection_pool_exhaustion")
-    assert findings.diagnosis.verdict == "confirmed"
+    assert findings.diagnosis.verdict == "likely"
     assert findings.diagnosis.blast_radius == ("orders", "edge")
     assert findings.diagnosis.next_question
 

@@ -136,9 +136,9 @@ def test_it_speaks_to_too_few_voters_for_a_quorum(round: int) -> None:
 @pytest.mark.parametrize("signal", ["memory", "model"])
 def test_testimony_does_not_count_as_a_second_kind_of_telemetry(signal) -> None:
     case = OVERLOADED.case()
-    metrics = tuple(each for each in case.observations.metrics if each.metric.startswith("cpu"))
-    case = replace(case, observations=replace(case.observations, metrics=metrics, logs=()))
+    case = replace(case, observations=replace(case.observations, logs=(), changes=()))
     cause = diagnosis.examine(case).diagnosis.cause
+    assert cause.probability >= CONFIRMED
     witness = word(Cause(service=cause.service, fault=cause.fault), 5.0)
     witness = witness.updated({"evidence": witness.evidence.updated({"signal": signal})})
     assert diagnosis.examine(remembering(case, witness)).diagnosis.verdict == "likely"

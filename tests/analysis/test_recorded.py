@@ -29,7 +29,8 @@ def test_the_service_and_the_kind_are_right(case):
     else:
         assert diagnosis.location.service in (truth["service"], *truth.get("also_right", ()))
         assert diagnosis.location.fault in truth["kinds"]
-        assert diagnosis.location.verdict != "inconclusive"
+        is_only_the_alert = all(each.signal == "alerts" for each in diagnosis.hypotheses[0].evidence)
+        assert (diagnosis.location.verdict == "inconclusive") == is_only_the_alert
 
 
 def test_what_else_changed_lists_the_lock_waits_with_their_help_text():

@@ -31,6 +31,7 @@ def read_alerts(telemetry: Observations, components: Components) -> Iterator[Obs
             what=alert.finding[0].lower() + alert.finding[1:].removesuffix("."),
             since=alert.fired_at.timestamp() - ALERT_DELAY_SECONDS,
             size=ALERT_SIZE,
+            is_vague=error.is_vague,
         )
 
 

@@ -124,14 +124,15 @@ def _to_changed_caller(observation: Observation, context: _Context) -> Observati
 def _to_unreachable_dependency(observation: Observation, context: _Context) -> Observation:
     """Find the dependency for a failed connection that names none, such as a bare "connection refused".
 
-    Only a dependency that has stopped is certain. One that shows any fault, or the only one, is a guess.
+    Only a dependency that has stopped is certain. One that shows any fault, or the only one, is a guess. A dependency
+    that is merely assumed is not blamed for lack of another.
     """
     known = _known_dependencies(observation.source, context.components)
     possible = known | context.components.may_call(observation.source)
     stopped = context.showing_faults(STOPPED) & possible
     suspects = stopped or context.showing_faults() & known
     if not suspects and possible == known:
-        suspects = known
+        suspects = known if known <= context.components.observed_callees(observation.source) else set()
     if len(suspects) == 1:
         return _inferred(observation, min(suspects), is_certain=bool(stopped))
     return replace(observation, kind="cut_off")
@@ -149,7 +150,7 @@ def _to_failing_dependency(observation: Observation, context: _Context) -> Obser
     known = _known_dependencies(source, context.components)
     same_kind = context.observations.of_kind(observation.kind)
     is_repeated_by_caller = any(source in context.components.callees(each.source) for each in same_kind)
-    suspects = context.showing_faults({observation.kind}) & known
+    suspects = context.showing_faults({observation.kind}) & (known | context.components.may_call(source))
     # A dependency's other faults explain neither a missing permission nor an error that the source gives its callers.
     if not suspects and observation.kind != "forbidden" and not is_repeated_by_caller:
         suspects = context.showing_faults() & known

@@ -33,7 +33,11 @@ _WORD_SEPARATOR = re.compile(r"[^\w-]+|_")
 
 
 class Components:
-    """The services and machines that observations can be about."""
+    """The services and machines that observations can be about.
+
+    Attributes:
+        assumed_calls: The (caller, dependency) pairs that follow only from how such software is usually deployed.
+    """
 
     def __init__(
         self, topology: Topology, graph: CallGraph, names: Iterable[ServiceName], serving: Set[ServiceName]
@@ -41,6 +45,9 @@ class Components:
         """`serving` holds the services that are known to answer requests."""
         self.graph = graph
         self._with_known_calls = topology.services_with_known_calls()
+        self.assumed_calls = {
+            (each.service, each.value) for each in topology.inferred if each.about == "call" and each.is_assumed
+        }
         self._draft = Draft(topology)
         # A database that is named after its host is still a database.
         self.machines = frozenset(ServiceName(each.name) for each in topology.machines).difference(self._draft.services)
@@ -106,6 +113,10 @@ class Components:
         """Return whether every call of each of these components is known. A machine calls nothing."""
         return all(name in self._with_known_calls or name in self.machines for name in names)
 
+    def observed_callees(self, name: ServiceName) -> frozenset[ServiceName]:
+        """Return the services that a service calls, without those that it is only assumed to call."""
+        return frozenset(callee for callee in self.callees(name) if (name, callee) not in self.assumed_calls)
+
     def may_call(self, name: ServiceName) -> frozenset[ServiceName]:
         """Return the services that a service may call although no call is known.
 
@@ -155,9 +166,9 @@ class Components:
 
     def machine_at(self, labels: Iterable[tuple[str, str]]) -> ServiceName | None:
         """Return the machine that an alert's labels name."""
-        values = {value for label, value in labels if label in _MACHINE_LABELS}
+        hosts = hosts_in(labels)
         for name, machine in self._draft.machines.items():
-            if values & {name, *machine.aliases}:
+            if hosts & {name, *machine.aliases}:
                 return ServiceName(name)
         return None
 
@@ -218,7 +229,7 @@ class Components:
         return self._only_store_of(source, at_fault)
 
     def _only_store_of(self, source: ServiceName, kind: str) -> ServiceName | None:
-        store = _only(self._of_kind(self.callees(source) | self.may_call(source), kind))
+        store = _only(self._of_kind(self.observed_callees(source), kind))
         return self._behind_pooler(store) if store else None
 
     def _name_server_of(self, source: ServiceName) -> ServiceName | None:
@@ -273,6 +284,12 @@ class Components:
         # An error may quote the request that it was serving, whose host is known only from the URL of a probe.
         urls = (alias for service in self._draft.services.values() for alias in service.aliases)
         return any(f"//{host}/" in f"{url}/" for url in urls)
+
+
+def hosts_in(labels: Iterable[tuple[str, str]]) -> set[str]:
+    """Return the hosts that an alert's labels name. An exporter's instance, `host:9100`, also names its host."""
+    values = {value for label, value in labels if label in _MACHINE_LABELS}
+    return values | {Address.of(value).host for value in values}
 
 
 def _only(names: Collection[ServiceName]) -> ServiceName | None:

@@ -25,6 +25,12 @@ def running_components(observations: ObservationIndex, telemetry: Observations, 
     return {name for name in observations.subjects if _is_running(name, observations, telemetry, period)}
 
 
+def probe_succeeds(name: ServiceName, telemetry: Observations, since: float) -> bool:
+    """Return whether a component is probed, and all its probes have kept succeeding since it seemed to stop."""
+    probes = _series_named("probe_success_ratio", name, telemetry)
+    return bool(probes) and all(_never_failed(probe, since + SHUTDOWN_SECONDS) for probe in probes)
+
+
 def _is_running(name: ServiceName, observations: ObservationIndex, telemetry: Observations, period: Period) -> bool:
     if observations.kinds_about(name) & _ANSWERS_FROM_SERVER:
         return True
@@ -54,6 +60,11 @@ def _count_log_lines(service: ServiceName, telemetry: Observations, start: float
 def _series_named(metric: str, service: ServiceName, telemetry: Observations) -> list[MetricSeries]:
     all_series = (*telemetry.metrics, *telemetry.discovered)
     return [series for series in all_series if series.metric == metric and series.service == service]
+
+
+def _never_failed(probe: MetricSeries, start: float) -> bool:
+    results = probe.values[probe.timestamps >= start]
+    return bool(results.size and (results >= 1).all())
 
 
 def _still_succeeds(probe: MetricSeries, start: float) -> bool:

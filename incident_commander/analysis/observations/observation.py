@@ -29,9 +29,10 @@ class Observation:
         what: The measurement or the quotation, as a clause without a full stop.
         since: When it began, in seconds since the epoch.
         size: How large and how timely it is, in [0, 1].
-        is_vague: Whether the kind is only suggested.
+        is_vague: Whether its kind is only suggested, or it may be routine.
         is_placed: Whether the telemetry says which component it is about. If not, it may be about a dependency.
         series: The series that shows it, if any.
+        line_count: The number of log lines or failed spans that show it.
     """
 
     kind: str
@@ -44,6 +45,7 @@ class Observation:
     is_vague: bool = False
     is_placed: bool = True
     series: MetricSeries | None = None
+    line_count: int = 0
 
     @property
     def claim(self) -> str:
@@ -68,6 +70,11 @@ class Observation:
         """How much of an incident it could explain, from 0 to about 1."""
         strength = observation_kind(self.kind).weight * self.size
         return strength * VAGUE_FACTOR if self.is_vague else strength
+
+    @property
+    def is_hint(self) -> bool:
+        """Whether it can only be a lead, because its kind or its component is not certain."""
+        return self.is_vague or not self.is_placed
 
     @property
     def is_effect(self) -> bool:

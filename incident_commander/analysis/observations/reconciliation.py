@@ -10,29 +10,43 @@ from dataclasses import dataclass, replace
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Observations
-from ..meaning.observation_kinds import EXHAUSTED, SIDE_EFFECTS, STOPPED
+from ..meaning.metric_kinds import meaning_of
+from ..meaning.observation_kinds import EXHAUSTED, SIDE_EFFECTS, STOPPED, observation_kind
 from .components import Components
 from .liveness import running_components
+from .logs.error_reports import MIN_SEVERE_WEIGHT
 from .observation import MIN_SIGNIFICANT_STRENGTH, Observation, ObservationIndex
 from .period import Period
 
 NO_IMPACT_FACTOR = 0.3
 """Scales the size of a full resource that affects nobody. It stays a lead, but ranks below faults with an impact."""
+HARMLESS_POOL_FACTOR = 0.1
+"""Scales the size of a full pool that demonstrably delays nobody, so that it no longer explains a caller's problem."""
 MAX_SECONDS_FROM_EXIT = 45.0
 """A log line belongs to the exit of its process if it is this close, because only the next scrape notices the exit."""
 MIN_EXIT_REASON_SIZE = 0.9
 """The size of the reason that a process gives as it exits. It cannot repeat the line, so one counts nearly in full."""
+MIN_ERROR_SHARE = 0.05
+"""An error is rare below this share of a service's most frequent one. A failed request may log several lines."""
+MAX_SECONDS_TO_FOLLOW = 30.0
+"""Errors follow from an earlier one if they begin this soon after it. A longer time admits more coincidences."""
 INFERRED_HANG_FACTOR = 0.8
 """Scales the size of a hang that is inferred from timeouts, so that a hang that was measured ranks higher."""
 
 
 @dataclass(frozen=True, slots=True)
 class Context:
-    """What a rule knows besides its observation. `running` holds the components that show signs of life."""
+    """What a rule knows besides its observation.
+
+    Attributes:
+        running: The components that show signs of life.
+        timed: The components whose latency is measured.
+    """
 
     observations: ObservationIndex
     components: Components
     running: Set[ServiceName]
+    timed: Set[ServiceName]
 
 
 Rule = Callable[[Observation, Context], Observation | None]
@@ -43,7 +57,8 @@ def reconcile(
 ) -> list[Observation]:
     """Return the observations after their correction, without those that the others explain away."""
     index = ObservationIndex(observations)
-    context = Context(index, components, running=running_components(index, telemetry, period))
+    timed = {each.service for each in telemetry.metrics if meaning_of(each.metric, each.unit).kind == "latency"}
+    context = Context(index, components, running=running_components(index, telemetry, period), timed=timed)
     corrected = [_apply_rules(each, context) for each in observations]
     return [each for each in corrected if each is not None]
 
@@ -87,6 +102,23 @@ def _exhausted_without_impact(observation: Observation, context: Context) -> Obs
     return replace(observation, size=NO_IMPACT_FACTOR * observation.size)
 
 
+def _pool_held_by_caller(observation: Observation, context: Context) -> Observation:
+    """A component that is as fast as ever does not delay its callers, even if their connections fill its pool.
+
+    For example, an application leaks connections, so that its own pool and that of its database are both full.
+    """
+    name = observation.about
+    if observation.kind != "pool_full" or observation.signal != "metrics" or name not in context.timed:
+        return observation
+    has_no_other_problem = context.observations.kinds_about(name) <= {"pool_full", "busy"}
+    callers_are_full = any(
+        name in context.components.callees(each.about) for each in context.observations.of_kind("pool_full")
+    )
+    if has_no_other_problem and callers_are_full:
+        return replace(observation, size=HARMLESS_POOL_FACTOR * observation.size)
+    return observation
+
+
 def _users_of(component: ServiceName, components: Components) -> set[ServiceName]:
     """Return a component, the called services that run on it, and everything that depends on one of these."""
     hosted = [name for name in components.graph.callers if component in components.machines_of(name)]
@@ -108,6 +140,28 @@ def _reason_for_exit(observation: Observation, context: Context) -> Observation:
     if any(abs(observation.since - at) <= MAX_SECONDS_FROM_EXIT for at in exit_times):
         return replace(observation, size=max(observation.size, MIN_EXIT_REASON_SIZE))
     return observation
+
+
+def _rare_beside_other_errors(observation: Observation, context: Context) -> Observation:
+    """An error is only a hint if the same service logs another one far more often, because it explains few failures.
+
+    For example, a database logs seven duplicate keys among hundreds of waits for a lock. What is logged only once, or
+    is never routine, such as a crash or a full disk, still counts.
+    """
+    kind = observation_kind(observation.kind)
+    if not observation.line_count or observation.is_vague or kind.is_event or kind.weight >= MIN_SEVERE_WEIGHT:
+        return observation
+    for other in context.observations.all:
+        is_other_error = other.source == observation.source and other.kind not in ("new_message", "changed")
+        is_far_more_frequent = observation.line_count < MIN_ERROR_SHARE * other.line_count
+        if is_other_error and is_far_more_frequent and not _sets_off(observation, other):
+            return replace(observation, is_vague=True)
+    return observation
+
+
+def _sets_off(reason: Observation, other: Observation) -> bool:
+    """Return whether errors without a reason of their own began right after a reason, as after one failed login."""
+    return other.is_effect and 0 <= other.since - reason.since <= MAX_SECONDS_TO_FOLLOW
 
 
 def _wrong_health_check(observation: Observation, context: Context) -> Observation:
@@ -215,7 +269,9 @@ def _is_call_to_running_component(observation: Observation, context: Context) ->
 RULES: tuple[Rule, ...] = (
     _stopped_but_running,
     _exhausted_without_impact,
+    _pool_held_by_caller,
     _reason_for_exit,
+    _rare_beside_other_errors,
     _wrong_health_check,
     _demand_from_retries,
     _slow_monitoring,

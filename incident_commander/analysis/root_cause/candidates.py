@@ -129,7 +129,9 @@ def _external_services(reading: IncidentReading) -> set[ServiceName]:
     with_logs = _services_with_logs(reading)
     if not internal and len(with_logs & calling) < _MIN_LOGGING_SHARE * len(calling):
         return set()
-    return set(filter(reading.components.are_calls_known, reading.graph.callers.keys() - calling - internal - with_logs))
+    return set(
+        filter(reading.components.are_calls_known, reading.graph.callers.keys() - calling - internal - with_logs)
+    )
 
 
 def _services_with_logs(reading: IncidentReading) -> set[ServiceName]:

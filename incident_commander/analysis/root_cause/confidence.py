@@ -3,11 +3,11 @@
 from dataclasses import dataclass
 
 from ...domain.findings import FaultKind, Hypothesis, Verdict
-from ...domain.telemetry import TESTIMONY, Gap, Observations, Signal
+from ...domain.telemetry import Gap, Observations, Signal
 from .context import CauseContext
 from .false_alarms import FalseAlarm, find_false_alarm
 from .main_observation import state_behind
-from .proof import is_guess
+from .proof import Proof, proof_of
 from .ranking import Ranking
 
 CONFIRMED = 0.85
@@ -42,7 +42,7 @@ class Confidence:
         service_verdict: The verdict on its service alone, whatever the kind of fault is.
         gaps: The telemetry that is missing.
         gap_discount: The factor that the missing telemetry applies to a probability, in (0, 1].
-        is_guess: Whether the most probable cause lacks the proof that a likely cause needs.
+        proof: What the most probable cause is proven by.
         false_alarm: Why the alerts do not seem to show a problem for users, if they do not.
     """
 
@@ -50,7 +50,7 @@ class Confidence:
     service_verdict: Verdict
     gaps: tuple[Gap, ...]
     gap_discount: float
-    is_guess: bool
+    proof: Proof
     false_alarm: FalseAlarm | None
 
 
@@ -59,18 +59,18 @@ def judge_confidence(ranking: Ranking, context: CauseContext) -> Confidence:
     gaps = _gaps(context.reading.telemetry)
     discount = _gap_discount(gaps, ranking)
     false_alarm = find_false_alarm(context)
-    lacks_proof = ranking.top_suspect is not None and is_guess(ranking.top_suspect, context)
+    proof = proof_of(ranking.top_suspect, context) if ranking.top_suspect else Proof()
     top = ranking.top
-    if top is None or lacks_proof or false_alarm or ranking.service_probability < MIN_SERVICE_PROBABILITY:
-        return Confidence("inconclusive", "inconclusive", gaps, discount, lacks_proof, false_alarm)
+    if top is None or not proof.is_sufficient or false_alarm or ranking.service_probability < MIN_SERVICE_PROBABILITY:
+        return Confidence("inconclusive", "inconclusive", gaps, discount, proof, false_alarm)
 
-    can_confirm = _has_independent_support(top) and not lacks_deciding_telemetry(top, gaps)
+    can_confirm = proof.has_second_source and not lacks_deciding_telemetry(top, gaps)
     verdict: Verdict = "inconclusive"
     if _has_reason(top, context):
         verdict = _verdict(top.probability * discount, ranking.unaided * discount, can_confirm=can_confirm)
     service_probability = min(ranking.service_probability, ranking.unaided_there) * discount
     service_verdict = _verdict(service_probability, service_probability, can_confirm=can_confirm)
-    return Confidence(verdict, service_verdict, gaps, discount, lacks_proof, false_alarm)
+    return Confidence(verdict, service_verdict, gaps, discount, proof, false_alarm)
 
 
 def _verdict(probability: float, unaided_probability: float, *, can_confirm: bool) -> Verdict:
@@ -86,10 +86,6 @@ def _has_reason(top: Hypothesis, context: CauseContext) -> bool:
     if top.fault != "unknown":
         return True
     return state_behind(top, context) is not None and context.walk.ends_at_own_fault(top.service)
-
-
-def _has_independent_support(top: Hypothesis) -> bool:
-    return len({evidence.signal for evidence in top.evidence} - TESTIMONY) >= 2
 
 
 def lacks_deciding_telemetry(top: Hypothesis, gaps: tuple[Gap, ...]) -> bool:

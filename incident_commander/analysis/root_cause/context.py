@@ -10,7 +10,9 @@ from ..anomalies.deviations import Deviation
 from ..changes.releases.judging import JudgedRelease
 from ..changes.review import Review
 from ..clues import Clue, Lead, Passing
+from ..weights import prior_weights
 from .leads import Leads
+from .plugin_rules import weight_of
 from .reading import IncidentReading
 from .traces.request_changes import RequestChanges
 from .walk import Walk
@@ -93,6 +95,10 @@ class CauseContext:
     load_sources: Mapping[ServiceName, ServiceName]
     explained: Mapping[Candidate, ExplainedShare]
     reviews: tuple[Review, ...] = ()
+
+    def supports(self, rule: str, clue: Clue) -> bool:
+        """Return whether a rule's clue counts for its candidate, rather than against it."""
+        return weight_of(rule, prior_weights()) * clue.strength > 0
 
     def observed_at(self, service: ServiceName | None) -> tuple[Candidate, ...]:
         """Return the candidates in a service that a metric or a lead suggests."""

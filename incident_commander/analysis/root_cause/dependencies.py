@@ -19,12 +19,17 @@ _Graph = Mapping[ServiceName, frozenset[ServiceName]]
 class Dependencies:
     """The direct and indirect dependencies of each component."""
 
-    def __init__(self, known: _Graph, possible: _Graph) -> None:
+    def __init__(self, *, observed: _Graph, known: _Graph, possible: _Graph) -> None:
+        self._observed = observed
         self._known = {name: frozenset(reached_from(name, known)) for name in known}
         self._possible = {name: frozenset(reached_from(name, possible)) for name in possible}
 
+    def observed(self, component: ServiceName) -> frozenset[ServiceName]:
+        """Return the dependencies of a component that were observed or stated, without relying on an assumed call."""
+        return frozenset(reached_from(component, self._observed))
+
     def known(self, component: ServiceName) -> frozenset[ServiceName]:
-        """Return everything that a component is known to depend on."""
+        """Return everything that a component is known or assumed to depend on."""
         return self._known.get(component, frozenset())
 
     def possible(self, component: ServiceName) -> frozenset[ServiceName]:
@@ -42,7 +47,15 @@ def find_dependencies(reading: IncidentReading) -> Dependencies:
         for component, dependency in edges(reading):
             direct[component].add(dependency)
     known = {name: frozenset(others) for name, others in direct.items()}
-    return Dependencies(known, {name: others | components.may_call(name) for name, others in known.items()})
+    reported = {(each.source, each.about) for each in reading.observations if not each.is_hint}
+    assumed = components.assumed_calls - reported
+    return Dependencies(
+        observed={
+            name: frozenset(each for each in others if (name, each) not in assumed) for name, others in known.items()
+        },
+        known=known,
+        possible={name: others | components.may_call(name) for name, others in known.items()},
+    )
 
 
 def stores_behind(cache: ServiceName, reading: IncidentReading) -> frozenset[ServiceName]:

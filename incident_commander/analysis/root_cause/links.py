@@ -4,8 +4,10 @@ from typing import Literal
 
 from ...domain.base import ServiceName
 from ..call_graph import mentioned
+from ..observations.components import hosts_in
 from .context import HOSTILE_FAULTS, LOAD_FAULTS, Candidate, CauseContext
 from .dependencies import stores_behind
+from .reading import IncidentReading
 
 Link = Literal["known", "weak", "none"]
 """How a cause is linked to the alerts.
@@ -14,14 +16,11 @@ The link is `known` if the cause is in an alerting service, or can reach one thr
 `weak` if no such path is known but the telemetry suggests one, for example because the alerting service is affected.
 """
 
-_MACHINE_LABELS = ("node", "host", "instance")
-
 
 def link_of(candidate: Candidate, context: CauseContext) -> Link:
     """Return how a candidate cause is linked to the alerts."""
     reading = context.reading
-    machines = {value for each in reading.alerts for name, value in each.alert.labels if name in _MACHINE_LABELS}
-    if candidate.service in machines:
+    if _is_on_alerting_machine(candidate.service, reading):
         return "known"
     if lead := context.defect_lead(candidate):
         explains_alert = any(each.stored is lead.defect and each.explains_alert for each in reading.defects)
@@ -41,6 +40,12 @@ def affected_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]
     if context.walk.reaches(candidate.service):
         directly |= context.reading.alerted
     return directly.union(*map(context.reading.graph.dependents, directly))
+
+
+def _is_on_alerting_machine(service: ServiceName, reading: IncidentReading) -> bool:
+    """Return whether a component is the machine that an alert names, or runs on a machine that has an alert."""
+    is_named = any(service in hosts_in(each.alert.labels) for each in reading.alerts)
+    return is_named or not reading.alerted_machines.isdisjoint({service, *reading.components.machines_of(service)})
 
 
 def _loaded_by(candidate: Candidate, context: CauseContext) -> set[ServiceName]:

@@ -72,4 +72,6 @@ def rank_causes(
 ) -> Ranking:
     """Return only the ranked causes of a diagnosis. See `analyse`."""
     analysis = analyse(observations, alerting or {}, impact, adjustments=Adjustments(testimony=tuple(testimony)))
-    return replace(analysis.ranking, guessed=analysis.confidence.is_guess)
+    return replace(
+        analysis.ranking, guessed=analysis.ranking.top is not None and not analysis.confidence.proof.is_sufficient
+    )

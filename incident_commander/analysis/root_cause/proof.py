@@ -1,62 +1,201 @@
-"""Decides whether a cause rests on observations, or is only a guess."""
+"""Checks what a cause is proven by. The same requirements apply to every source: metrics, logs, traces, changes,
+clusters, AWS accounts and plugins.
 
+A likely cause needs an observation of a fault in the blamed component, a separate observation that links the component
+to an alert, and nothing that rules it out. A confirmed cause also needs a second, independent source for its reason.
+"""
+
+from dataclasses import dataclass
+
+from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
+from ...domain.telemetry import Signal
+from ..clues import SLIGHT
+from ..defects.detected import PROVEN
+from ..meaning.observation_kinds import observation_kind
+from ..observations import Observation
 from .context import Candidate, CauseContext
 from .evidence import Suspect
+from .plugin_rules import PREFIX
+from .registry import LEAD_RULES
 from .resources import WAITING
 
+_OBSERVED_SIGNALS: frozenset[Signal] = frozenset(("metrics", "logs", "traces", "changes", "cluster", "account"))
+"""The signals whose clues are observations. An alert or the topology only says where to look."""
+_REASON_RULES = frozenset(("exhausted_resource", "near_its_limit", "suspicious_change", "effect_of_change"))
+"""The candidate rules whose clues say why a service fails. So do all lead rules. The others only say where."""
+_REFUTING_RULES = frozenset(("still_answers", "usual_at_this_time"))
+"""The rules whose clues rule a cause out, however much other evidence there is for it."""
 _WAITING_FAULTS: frozenset[FaultKind] = frozenset(
     ("unknown", "connection_pool_exhaustion", "queue_backlog", "slow_queries", "cache_failure", "service_down")
 )
-"""The kinds of fault whose signs may be effects of a dependency that nobody knows of."""
+"""The kinds of fault whose signs a slow or failing dependency produces too."""
+_MAX_EXPLAINED_SHARE = 0.5
+"""If a dependency's problem explains more than this share of a service's, the latter is probably an effect."""
+_MAX_SYMPTOM_DELAY_SECONDS = 120.0
+"""How soon a symptom must follow a fault for the timing to link them. Rates are averaged over about this long."""
+_MAX_SYMPTOM_LEAD_SECONDS = 30.0
+"""How much earlier than its fault a symptom may appear, because the two are sampled at different times."""
 
 
-def is_guess(suspect: Suspect, context: CauseContext) -> bool:
-    """Return whether no observation shows the suspect's fault, or only timing links it to the alerts."""
+@dataclass(frozen=True, slots=True)
+class Proof:
+    """Which of the requirements a cause meets.
+
+    Attributes:
+        is_observed: Whether an observation shows a fault in the component, which nothing unobserved could explain.
+        is_linked: Whether a separate observation links the component to an alert.
+        is_refuted: Whether an observation rules the cause out.
+        has_second_source: Whether two independent sources give the same reason.
+    """
+
+    is_observed: bool = False
+    is_linked: bool = False
+    is_refuted: bool = False
+    has_second_source: bool = False
+
+    @property
+    def is_sufficient(self) -> bool:
+        """Whether the cause may be called likely. If not, it is only a lead."""
+        return self.is_observed and self.is_linked and not self.is_refuted
+
+
+def proof_of(suspect: Suspect, context: CauseContext) -> Proof:
+    """Return the requirements that a suspect meets."""
+    return Proof(
+        is_observed=_has_observation(suspect, context) and _shows_fault(suspect, context),
+        is_linked=_is_linked(suspect, context),
+        is_refuted=any(each.rule in _REFUTING_RULES for each in suspect.clues),
+        has_second_source=_has_second_source(suspect, context),
+    )
+
+
+# An observation about the blamed component
+
+
+def _has_observation(suspect: Suspect, context: CauseContext) -> bool:
+    """Return whether anything but hints supports a suspect. An alert's name and a bare status code are hints."""
+    supporting = (clue for rule, clue in suspect.clues if context.supports(rule, clue) and not clue.is_hint)
+    return any(clue.signal in _OBSERVED_SIGNALS for clue in supporting)
+
+
+def _shows_fault(suspect: Suspect, context: CauseContext) -> bool:
+    """Return whether the observations show a fault that begins in the component, rather than an effect or noise."""
     candidate = suspect.candidate
-    if suspect.link == "none":
-        return True
     if lead := context.defect_lead(candidate):
-        return lead.is_guess
+        return not lead.is_guess
     if release := context.release_of(candidate):
-        return release.is_doubtful
-    if context.blamed_change(suspect.service) or suspect.fault != candidate.fault:
+        return not release.is_doubtful
+    if context.blamed_change(suspect.service) or suspect.service in context.requests.suspects():
+        return True
+    if context.walk.ends_at(suspect.service) and not _is_only_higher_usage(suspect, context):
+        return True
+    return not _may_be_effect(candidate, context) and _has_own_signs(suspect, context)
+
+
+def _is_only_higher_usage(suspect: Suspect, context: CauseContext) -> bool:
+    """Return whether a service merely uses more of a resource. Without a known limit, that may be harmless."""
+    candidate = suspect.candidate
+    if candidate.deviation is None or not candidate.resource_strength or candidate.lead_strength:
         return False
-    return _is_normal(candidate, context) or not _shows_fault(candidate, context)
+    is_at_pod_limit = any(rule == "near_its_limit" and context.supports(rule, clue) for rule, clue in suspect.clues)
+    return candidate.deviation.capacity is None and not is_at_pod_limit
 
 
-def _is_normal(candidate: Candidate, context: CauseContext) -> bool:
-    """Return whether nothing has changed: the alerts' values are steady, or the load is usual at this time."""
-    alerts = context.reading.alerts
-    are_alerts_steady = bool(alerts) and all(each.is_steady for each in alerts)
-    return are_alerts_steady or bool(context.routine_on(candidate))
+def _may_be_effect(candidate: Candidate, context: CauseContext) -> bool:
+    """Return whether a problem may come from a dependency that has a problem too, or that nobody knows of."""
+    service, components = candidate.service, context.reading.components
+    if candidate.fault == "slow_instance":
+        # An unknown dependency would slow down all instances, but one that is known to fail may be used by only one.
+        explained_share, _ = context.walk.waits_for(service)
+        return explained_share > _MAX_EXPLAINED_SHARE
+    return candidate.fault in _WAITING_FAULTS and not (
+        components.are_calls_known(service) or components.is_store(service)
+    )
 
 
-def _shows_fault(candidate: Candidate, context: CauseContext) -> bool:
-    """Return whether an observation at a candidate shows a fault that nothing unobserved could explain."""
-    reading, service, deviation = context.reading, candidate.service, candidate.deviation
-    has_known_limit = deviation is not None and deviation.capacity is not None
-    is_only_higher_usage = bool(candidate.resource_strength) and not candidate.lead_strength and not has_known_limit
-    if context.walk.ends_at(service) and not is_only_higher_usage:
+def _has_own_signs(suspect: Suspect, context: CauseContext) -> bool:
+    """Return whether a lead rule, a used-up resource or the absence of any other explanation shows the fault."""
+    candidate = suspect.candidate
+    # If a stated fault were enough, the walk would have ended at it.
+    leads = [lead for lead in context.leads.to(candidate.service, candidate.fault) if lead.rule != "stated_fault"]
+    if any(clue.signal != "alerts" for lead in leads for clue in lead.clues):
         return True
-    leads = [lead for lead in context.leads.to(service, candidate.fault) if lead.rule != "stated_fault"]
-    if candidate.fault != "unknown" and candidate.lead_strength and not leads and not candidate.resource_strength:
-        return False  # an observation states this fault, but is too weak or may be an effect
-    if context.requests.suspects():
-        return True
-    signals = {clue.signal for lead in leads for clue in lead.clues}
-    is_discovered = not (reading.components.are_calls_known(service) or reading.components.is_store(service))
-    if signals - {"alerts"} and not (is_discovered and candidate.fault in _WAITING_FAULTS):
-        return True
+    is_only_stated = candidate.lead_strength > 0 and not leads and not candidate.resource_strength
+    if is_only_stated and candidate.fault != "unknown":
+        return False
     uses_up_resource = candidate.resource_strength > 0 and candidate.resource not in WAITING
-    if is_discovered:
-        return uses_up_resource and (bool(signals) or has_known_limit)
-    return uses_up_resource or _is_deepest_symptom(candidate, context)
+    if uses_up_resource and not _is_only_higher_usage(suspect, context):
+        return True
+    return _is_deepest_symptom(candidate.service, context)
 
 
-def _is_deepest_symptom(candidate: Candidate, context: CauseContext) -> bool:
-    """Return whether a service has a problem, and the requests to all of its dependencies are measured."""
-    reading, service = context.reading, candidate.service
-    are_dependencies_measured = reading.graph.callees.get(service, frozenset()) <= {*context.origin, *reading.measured}
-    has_symptoms = candidate.deviation is not None or service in context.origin or service in reading.symptomatic
-    return are_dependencies_measured and (has_symptoms or candidate.lead_strength > 0)
+def _is_deepest_symptom(service: ServiceName, context: CauseContext) -> bool:
+    """Return whether a service's requests suffer, and the requests to all of its dependencies are measured."""
+    reading = context.reading
+    if service not in context.origin and service not in reading.symptomatic:
+        return False
+    dependencies = reading.graph.callees.get(service, frozenset())
+    return reading.components.are_calls_known(service) and dependencies <= {*context.origin, *reading.measured}
+
+
+# A separate observation that links it to an alert
+
+
+def _is_linked(suspect: Suspect, context: CauseContext) -> bool:
+    """Return whether the component has an alert, or something that is affected by it was seen to depend on it."""
+    service, reading = suspect.service, context.reading
+    if not reading.alerts or service in reading.alerted:
+        return True
+    if suspect.link == "none":
+        return False
+    if lead := context.defect_lead(suspect.candidate):
+        return not lead.is_guess
+    if service in context.requests.suspects():
+        return True  # traces follow the affected requests themselves
+    rests_on_assumption = service in context.walk.linked - context.walk.linked_by_observation
+    if suspect.link == "known" and not rests_on_assumption:
+        return True
+    return _symptom_follows_fault(service, context)
+
+
+def _symptom_follows_fault(service: ServiceName, context: CauseContext) -> bool:
+    """Return whether an alert's own measurement changed right after a clear fault began in a plausible dependency.
+
+    An assumed call proves nothing by itself. Neither does timing, for a change that may be harmless, such as more CPU.
+    """
+    walk, affected_at = context.walk, context.reading.first_affected_at
+    if affected_at is None or service not in walk.possibly_linked or not walk.ends_at(service):
+        return False
+    delay_seconds = affected_at - walk.states[service].main.since
+    return -_MAX_SYMPTOM_LEAD_SECONDS <= delay_seconds <= _MAX_SYMPTOM_DELAY_SECONDS
+
+
+# A second source for the reason
+
+
+def _has_second_source(suspect: Suspect, context: CauseContext) -> bool:
+    """Return whether the reason is shown by two kinds of telemetry, or by the telemetry of two components."""
+    if any(each.stored is suspect.defect and each.certainty >= PROVEN for each in context.reading.defects):
+        return True  # the platform reports the failure, and its objects show why
+    sources = {(each.signal, each.source) for each in _observations_of_reason(suspect, context)}
+    for rule, clue in suspect.clues:
+        gives_reason = (
+            rule in _REASON_RULES or rule.startswith(PREFIX) or (rule in LEAD_RULES and rule != "stated_fault")
+        )
+        if gives_reason and context.supports(rule, clue) and not clue.is_hint and clue.signal in _OBSERVED_SIGNALS:
+            sources.add((clue.signal, suspect.service))
+    return len(sources) > 1
+
+
+def _observations_of_reason(suspect: Suspect, context: CauseContext) -> list[Observation]:
+    state = context.walk.states.get(suspect.service)
+    if state is None:
+        return []
+
+    def gives_reason(observation: Observation) -> bool:
+        if suspect.fault == "unknown":
+            return observation.kind == state.main.kind
+        return suspect.fault in observation_kind(observation.kind).faults
+
+    return [each for each in state.observations if gives_reason(each) and each.strength > SLIGHT and not each.is_hint]

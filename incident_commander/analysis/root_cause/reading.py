@@ -163,7 +163,7 @@ class IncidentReading:
     def alerted_machines(self) -> frozenset[ServiceName]:
         """The machines that have an alert of their own."""
         machines = (self.components.machine_at(alert.labels) for alert in self.telemetry.alerts if not alert.service)
-        return frozenset(filter(None, machines))
+        return frozenset(filter(None, machines)) | (self.alerted & self.components.machines)
 
     @cached_property
     def symptom_alerts(self) -> dict[ServiceName, ReadAlert]:

@@ -19,13 +19,17 @@ class Walk:
     """How the alerts lead to the components that have observations.
 
     Attributes:
-        linked: The components that a known path leads to from an alert.
+        linked: The components that a known path leads to from an alert. Some of its calls may only be assumed.
+        linked_by_observation: Those of them whose path has no assumed call.
+        possibly_linked: The components that a path leads to if plausible calls that nobody knows of are added.
         strengths: How clearly each component fails by itself, reduced if the path to it is doubtful.
     """
 
     dependencies: Dependencies
     states: Mapping[ServiceName, State]
     linked: frozenset[ServiceName]
+    linked_by_observation: frozenset[ServiceName]
+    possibly_linked: frozenset[ServiceName]
     strengths: Mapping[ServiceName, float]
 
     def ends_at(self, name: ServiceName) -> bool:
@@ -67,7 +71,9 @@ def walk_from_alerts(reading: IncidentReading, dependencies: Dependencies, state
         return _NO_PATH_WEIGHT if reading.components.are_calls_known(*linked) else _UNKNOWN_PATH_WEIGHT
 
     strengths = {name: state.strength * path_weight(name) for name, state in states.items()}
-    return Walk(dependencies, states, linked, strengths)
+    return Walk(
+        dependencies, states, linked, starts.union(*map(dependencies.observed, starts)), possibly_linked, strengths
+    )
 
 
 def _starting_points(reading: IncidentReading, states: Mapping[ServiceName, State]) -> frozenset[ServiceName]:

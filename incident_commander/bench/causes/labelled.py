@@ -1,7 +1,7 @@
 """Defines labelled incidents, whose cause is known, and sets of such incidents."""
 
 from collections.abc import Callable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from ...domain.base import ServiceName
@@ -33,6 +33,11 @@ class LabelledCase:
     kinds: tuple[FaultKind, ...] = ()
     group: str = ""
     other_kinds: tuple[str, ...] = ()
+
+    def as_discovered(self) -> "LabelledCase":
+        """Return the case as a team with only Prometheus would have it: no list of calls is known to be complete."""
+        topology = self.observations.topology.with_unknown_calls()
+        return replace(self, observations=replace(self.observations, topology=topology))
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,7 @@
 """Finds labelled sets of incidents. A set is recognised by its layout, and nothing is read until it is used."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -78,13 +78,19 @@ def _as_set(path: Path) -> LabelledSet | None:
     name = path.parent.name if path.name in ("cases", "dataset", ARCHIVE) else path.name.removesuffix(".tar.xz")
     for folder in (path, path / "cases"):
         if holds_cases(folder):
-            return LabelledSet(name, partial(folder_cases, name, folder))
+            return LabelledSet(name, partial(_as_discovered, folder_cases, name, folder))
     for archive in (path, path / ARCHIVE):
         if archive.name.endswith(".tar.xz") and archive.is_file():
-            return LabelledSet(name, partial(packed_cases, name, archive))
+            return LabelledSet(name, partial(_as_discovered, packed_cases, name, archive))
     if holds_petshop(path):
-        return LabelledSet(name, partial(petshop_cases, name, path))
+        return LabelledSet(name, partial(_as_discovered, petshop_cases, name, path))
     return None
+
+
+def _as_discovered(
+    read: Callable[[str, Path], Iterator[LabelledCase]], name: str, path: Path
+) -> Iterator[LabelledCase]:
+    return (case.as_discovered() for case in read(name, path))
 
 
 def practice_cases(set_name: str, seeds: Iterable[int]) -> Iterator[LabelledCase]:

@@ -101,7 +101,9 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
     )
     names.update(e.service for part in (seen.discovered, seen.traces, seen.changes) for e in part if e.service)
     known = seen.topology.main_names() | {name.lower(): name for name in names}
-    return Overview(sections, onset, known, reading.graph if reading.components.are_calls_known(*reading.names) else None)
+    return Overview(
+        sections, onset, known, reading.graph if reading.components.are_calls_known(*reading.names) else None
+    )
 
 
 def _onset(reading: IncidentReading) -> datetime:
@@ -185,7 +187,9 @@ def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
     """Yield the changes, nearest to the onset first. A deployed commit is listed with its deployment."""
     changes = reading.telemetry.changes
     placed = changes_in_effect(changes, reading.names)
-    entries = [(each.at, each.service, change) for each in placed for change in (each.activated_by, each.change) if change]
+    entries = [
+        (each.at, each.service, change) for each in placed for change in (each.activated_by, each.change) if change
+    ]
     known = {id(change) for _, _, change in entries}
     others = [(each.at.timestamp(), each.service, each) for each in changes if id(each) not in known]
     ordered = sorted((*entries, *others), key=lambda each: abs(each[0] - onset.timestamp()))

@@ -53,7 +53,9 @@ def inventory_of(survey: Survey, naming: Naming, source: str) -> Inventory:
     add_dependencies(components, survey)
     add_probed_services(components, survey)
     readings = derived_readings(components, survey)
-    topology = components.draft.topology().updated({"gaps": partial_gaps("topology", survey.warnings), "source": source})
+    topology = components.draft.topology().updated(
+        {"gaps": partial_gaps("topology", survey.warnings), "source": source}
+    )
     return Inventory(topology, components.jobs, readings, frozenset(each.target for each in components.probes))
 
 

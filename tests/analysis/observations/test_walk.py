@@ -16,11 +16,11 @@ from ..series import EPOCH
 ALERTED, NOW = EPOCH + timedelta(minutes=20), EPOCH + timedelta(minutes=22)
 TIMES = np.arange(EPOCH.timestamp(), NOW.timestamp(), 15.0)
 KINDS = {"proxy": "edge", "web": "api", "mysql": "database"}
-DISCOVERED = Topology(
+STATED = Topology(
     services=tuple(Service(name=name, kind=kind) for name, kind in KINDS.items()),
     calls=(("proxy", "web"), ("web", "mysql")),
-    is_partial=True,
 )
+DISCOVERED = STATED.with_unknown_calls()
 
 
 def moved(service, metric, unit, before, after):
@@ -111,7 +111,7 @@ def test_a_queue_without_consumers_points_to_its_worker():
         FAILING,
         metrics=(moved("broker", "queue_depth", "count", 0, 90),),
         discovered=(moved("broker", "rabbitmq_consumers", "count", 4, 0),),
-        topology=Topology(services=services, is_partial=True),
+        topology=Topology(services=services).with_unknown_calls(),
     )
     cause = found(seen, "broker").cause
     assert (cause.service, cause.fault) == ("mailer", "service_down")
@@ -141,7 +141,7 @@ def test_an_exporter_that_quotes_its_rejected_user_is_no_credential_fault():
 
 def test_a_database_that_only_its_exporter_cannot_reach_is_not_down():
     metrics = (moved("web", "error_rate", "", 0.001, 0.001), moved("mysql", "mysql_up", "", 1, 0))
-    diagnosis = found(replace(FAILING, metrics=metrics, topology=DISCOVERED.updated({"is_partial": False})), "mysql")
+    diagnosis = found(replace(FAILING, metrics=metrics, topology=STATED), "mysql")
     assert (diagnosis.cause, diagnosis.place, diagnosis.first_failing) == (None, None, None)
     assert diagnosis.headline.startswith("users seem unaffected, but monitoring has lost contact with mysql")
 

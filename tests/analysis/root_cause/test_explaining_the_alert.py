@@ -9,7 +9,7 @@ from incident_commander.agents.diagnosis import diagnose
 from incident_commander.analysis.root_cause.alerts import read_alert
 from incident_commander.analysis.root_cause.pipeline import analyse
 from incident_commander.analysis.root_cause.ranking import Adjustments
-from incident_commander.domain.telemetry import AlertSignal, Service
+from incident_commander.domain.telemetry import AlertSignal, LogRecord, Service
 
 from ..series import EPOCH, level, series, step
 from .test_ranking import CALLS, N, at, deploy, observe
@@ -68,7 +68,7 @@ def test_an_alert_on_a_disk_outranks_a_busy_service_elsewhere():
     free = np.concatenate((level(900, BROKE, 1), np.linspace(900, 20, N - BROKE)))
     found = diagnosis_of(observe([*calm(), busy]), alert("FreeDiskSpaceLow", "orders-db", free, 100, "below"))
     assert first(found) == ("orders-db", "disk_full")
-    assert found.verdict != "inconclusive"
+    assert found.verdict == "inconclusive", "the alert is the only evidence"
     assert abs((found.hypotheses[0].onset - at(BROKE)).total_seconds()) <= 60
 
 
@@ -150,7 +150,10 @@ def test_errors_that_are_two_samples_old_already_point_to_the_dependency():
 
 def test_learned_weights_cannot_confirm_a_cause():
     busy = series("orders", "cpu_utilization", "percent", step(20, 72, BROKE, N, 5))
-    incident = observe([*calm("orders"), slow("orders"), busy]), {"orders": at(BROKE + 6)}
+    logs = tuple(
+        LogRecord(at(BROKE + n), "orders", "WARN", "checkpoints are occurring too frequently") for n in range(9)
+    )
+    incident = replace(observe([*calm("orders"), slow("orders"), busy]), logs=logs), {"orders": at(BROKE + 6)}
     doubtful, sure = {"no_cause": 9.0}, {"no_cause": 0.0, "exhausted_resource": 15.0}
     assert analyse(*incident, adjustments=Adjustments(sure)).diagnosis.verdict == "confirmed"
     assert analyse(*incident, adjustments=Adjustments(doubtful, learned=sure)).diagnosis.verdict != "confirmed"

@@ -78,7 +78,7 @@ def test_a_name_in_code_is_no_outside_host(name):
     assert first(found(logs=lines("web", "ERROR", f"{name} failed"))) == ("web", "unknown")
 
 
-def test_clear_metrics_and_calls_confirm_a_cause_without_logs_and_traces():
+def test_clear_metrics_and_calls_make_a_cause_likely_without_logs_and_traces():
     metrics = (
         each_minute("cart", "pool_utilization", step(20, 99, 15, 20, 1), "percent"),
         each_minute("cart", "latency", step(20, 900, 15, 20, 2), "ms"),
@@ -86,7 +86,7 @@ def test_clear_metrics_and_calls_confirm_a_cause_without_logs_and_traces():
     )
     gaps = tuple(Gap(signal=signal, reason="no source", remedy="connect one") for signal in ("logs", "traces"))
     diagnosis = found(metrics=metrics, gaps=gaps)
-    assert (first(diagnosis), diagnosis.verdict) == (("cart", "connection_pool_exhaustion"), "confirmed")
+    assert (first(diagnosis), diagnosis.verdict) == (("cart", "connection_pool_exhaustion"), "likely")
 
 
 def test_a_word_in_an_error_line_alone_is_never_a_likely_cause():

@@ -68,6 +68,7 @@ def _observation(similar: Sequence[NewError], timeline: LogTimeline, components:
         size=_size(clearest, times, timeline),
         is_vague=clearest.reason.is_vague,
         is_placed=bool(clearest.blamed),
+        line_count=len(times),
     )
     host = _external_host(clearest, similar, components)
     return _about_external_host(observation, host, components) if host else observation

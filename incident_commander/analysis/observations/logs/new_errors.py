@@ -19,6 +19,8 @@ MIN_NEW_MESSAGE_LINES = 15
 """A new routine message without a known reason counts only if it keeps coming, because rare ones are always new."""
 MIN_COMPARED_SECONDS = 60.0
 """A burst is compared with at least this much of the baseline's rate, so that a few lines at once are no surge."""
+MIN_PROVING_FREQUENCY_FACTOR = 10.0
+"""An error that was already routine is only a hint unless it became this much more frequent, as load raises it too."""
 MAX_EARLIER_RESTART_LINES = 2
 """A restart is new if the baseline has no more such lines than the first start would log."""
 MAX_SECONDS_BEFORE_ONSET = 120
@@ -65,8 +67,11 @@ def _new_error(group: MessageGroup, timeline: LogTimeline, components: Component
     if reason is None or _is_response_to_alert(group, reason, recent, timeline.period):
         return None
     is_new_restart = reason.kind == "changed" and earlier_count <= MAX_EARLIER_RESTART_LINES
-    if earlier_count and not is_new_restart and not _is_more_frequent(recent, earlier_count, timeline):
-        return None
+    if earlier_count and not is_new_restart:
+        factor = _frequency_factor(recent, earlier_count, timeline)
+        if factor < MIN_FREQUENCY_FACTOR:
+            return None
+        reason = replace(reason, is_vague=reason.is_vague or factor < MIN_PROVING_FREQUENCY_FACTOR)
 
     if earlier_count:
         recent = _without_background(recent, timeline.period)
@@ -96,11 +101,12 @@ def _is_response_to_alert(group: MessageGroup, reason: ParsedError, recent: Sequ
     return reason.kind == "changed" and group.is_routine and recent[0].at > period.first_alert
 
 
-def _is_more_frequent(recent: Sequence[Message], earlier_count: int, timeline: LogTimeline) -> bool:
+def _frequency_factor(recent: Sequence[Message], earlier_count: int, timeline: LogTimeline) -> float:
+    """Return how many times as frequent a message has become."""
     recent_seconds = max(min(timeline.period.now, recent[-1].at) - recent[0].at, MIN_COMPARED_SECONDS)
     baseline_seconds = max(timeline.baseline_end - timeline.baseline_start, 1)
     expected_count = earlier_count * recent_seconds / baseline_seconds
-    return len(recent) >= MIN_FREQUENCY_FACTOR * max(expected_count, 1)
+    return len(recent) / max(expected_count, 1)
 
 
 def _without_background(recent: list[Message], period: Period) -> list[Message]:

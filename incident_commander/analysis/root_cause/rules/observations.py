@@ -10,6 +10,7 @@ from ...clues import SLIGHT, STRONG, SUPPORTING, Clue, Lead
 from ...defects.detected import PROBABLE
 from ...meaning.observation_kinds import observation_kind
 from ...observations import Observation
+from ...observations.liveness import probe_succeeds
 from ...words import quoted
 from ..context import Candidate, CauseContext
 from ..reading import MAX_ALERT_DELAY_SECONDS, IncidentReading
@@ -70,11 +71,13 @@ def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clu
     if strength < SLIGHT or context.defect_lead(candidate):
         return
     main, *others = context.walk.states[service].observations
-    discount = _overlap_discount(service, context)
+    discount = overlap_discount(service, context)
+    if all(map(_is_symptom, (main, *others))):
+        discount *= 1.0 - context.explained[candidate].share
     if any(lead.rule == "stated_fault" for lead in context.leads.to(service, candidate.fault)):
         # The lead has quoted the observation already.
         what = f"No fault that was seen in a dependency explains this: {main.claim}."
-        yield Clue(main.signal, what, strength * discount, main.since)
+        yield Clue(main.signal, what, strength * discount, main.since, main.is_hint)
     else:
         yield _clue_of(main, strength * discount)
     yield from (_clue_of(each, _DETAIL_STRENGTH * discount) for each in others[:_MAX_DETAILS] if each.strength > SLIGHT)
@@ -89,7 +92,7 @@ def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterato
     # The rule `explained_by_dependency` has counted a part of this.
     uncounted_share = max(0.0, share - context.explained[candidate].share)
     strongest = max(each.strength for each in context.walk.states[dependency].observations)
-    strength = uncounted_share * min(1.0, strongest / _CONVINCING_STRENGTH) * _overlap_discount(dependency, context)
+    strength = uncounted_share * min(1.0, strongest / _CONVINCING_STRENGTH) * overlap_discount(dependency, context)
     yield Clue("topology", f"The problem in {candidate.service} may be an effect of the one in {dependency}.", strength)
 
 
@@ -107,6 +110,18 @@ def clearer_fault(candidate: Candidate, context: CauseContext) -> Iterator[Clue]
     if changes and not has_own_evidence:
         strongest = next(iter(changes.values()))
         yield Clue("topology", f"There is a more specific lead: {strongest}.", _SPECIFIC_LEAD_STRENGTH)
+
+
+@rule
+def still_answers(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Rule out that a service is down if its own probe succeeds."""
+    service, reading = candidate.service, context.reading
+    if candidate.fault != "service_down" or context.defect_lead(candidate):
+        return
+    # If one instance is down, a probe may reach the others. Any other `down` beside a probe has been corrected already.
+    has_lost_instance = any(each.about == service and each.kind == "down" for each in reading.observations)
+    if not has_lost_instance and probe_succeeds(service, reading.telemetry, since=candidate.onset):
+        yield Clue("metrics", f"The probe of {service} still succeeds, so it is not down.")
 
 
 @rule
@@ -149,7 +164,7 @@ def _own_changes(context: CauseContext) -> dict[ServiceName, str]:
     return changes
 
 
-def _overlap_discount(service: ServiceName, context: CauseContext) -> float:
+def overlap_discount(service: ServiceName, context: CauseContext) -> float:
     """Return how much a service's observations add to what more exact methods show, in [0, 1].
 
     The state of a cluster or an AWS account can prove a defect, and the search for the origin of latency and errors
@@ -162,7 +177,8 @@ def _overlap_discount(service: ServiceName, context: CauseContext) -> float:
     if not is_covered or not all(map(_is_symptom, observations)):
         return 1.0
     has_other_source = any(
-        each.source != service or (each.signal == "logs" and each.kind not in ("error", "new_message")) for each in observations
+        each.source != service or (each.signal == "logs" and each.kind not in ("error", "new_message"))
+        for each in observations
     )
     return SUPPORTING if has_other_source and service not in context.origin else 0.0
 
@@ -193,4 +209,4 @@ def _status_pages(observation: Observation, reading: IncidentReading) -> Iterato
 def _clue_of(observation: Observation, strength: float) -> Clue:
     # The name of a service or a metric keeps its case.
     what = f"T{observation.what[1:]}" if observation.what.startswith("the ") else observation.what
-    return Clue(observation.signal, f"{what}.", strength, observation.since)
+    return Clue(observation.signal, f"{what}.", strength, observation.since, observation.is_hint)

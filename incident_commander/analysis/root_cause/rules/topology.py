@@ -11,6 +11,7 @@ from ..dependencies import stores_behind
 from ..links import affected_by
 from ..reading import IncidentReading
 from ..registry import rule
+from .observations import overlap_discount
 
 MAX_LISTED_SERVICES = 4
 """The number of services that a sentence lists."""
@@ -87,8 +88,13 @@ def origin_of_excess(candidate: Candidate, context: CauseContext) -> Iterator[Cl
         return
     # If a dependency has neither latency nor errors to read, its problem seems to begin in its caller.
     unmeasured = context.reading.graph.callees.get(candidate.service, frozenset()) - context.origin.keys()
-    if not any(map(context.observed_at, unmeasured)):
-        yield replace(clue, strength=clue.strength * share_not_queued([candidate.service], context))
+    if any(map(context.observed_at, unmeasured)):
+        return
+    strength = clue.strength * share_not_queued([candidate.service], context)
+    share, dependency = context.walk.waits_for(candidate.service)
+    if dependency is not None:  # an observation can show that the problem lies deeper than the metrics reach
+        strength *= 1.0 - share * overlap_discount(dependency, context)
+    yield replace(clue, strength=strength)
 
 
 @rule

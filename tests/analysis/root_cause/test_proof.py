@@ -1,0 +1,128 @@
+"""A cause is likely only with an observation and a link, and confirmed only with a second source for its reason."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from incident_commander.agents.diagnosis import diagnose
+from incident_commander.domain.telemetry import AlertSignal, Inference, LogRecord, Machine, Service, Topology
+
+from ..observations.test_walk import ALERTED, DISCOVERED, FAILING, STATED, found, logged, moved
+
+READ_ONLY = "cannot execute INSERT in a read-only transaction"
+DUPLICATE_KEY = 'ERROR: duplicate key value violates unique constraint "orders_key"'
+LOCK_WAIT = "ERROR: Lock wait timeout exceeded; try restarting transaction"
+ASSUMED = DISCOVERED.updated(
+    {"inferred": (Inference(service="web", about="call", value="mysql", reason="It is usual.", is_assumed=True),)}
+)
+
+
+def lines(service, message, seconds):
+    return tuple(LogRecord(ALERTED + timedelta(seconds=at), service, "ERROR", message) for at in seconds)
+
+
+def is_only_a_lead(diagnosis):
+    return diagnosis.cause is None and diagnosis.place is None
+
+
+@pytest.mark.parametrize("topology", [STATED, DISCOVERED])
+@pytest.mark.parametrize("status", [401, 403, 429])
+def test_the_status_code_of_a_probe_is_only_a_lead(topology, status):
+    finding = f"The probe of https://shop.example/ gets a response with the status {status}."
+    alert = AlertSignal("ProbeFailed", "web", ALERTED, finding=finding)
+    metrics = (moved("web", "probe_success_ratio", "ratio", 1, 0),)
+    diagnosis = found(replace(FAILING, metrics=metrics, alerts=(alert,), topology=topology), "web")
+    assert diagnosis.cause is None
+    assert diagnosis.hypotheses[0].service == "web"
+
+
+def test_the_name_of_an_alert_is_only_a_lead():
+    alert = AlertSignal("DiskAlmostFull", "mysql", ALERTED)
+    diagnosis = found(replace(FAILING, metrics=(), alerts=(alert,), topology=STATED), "mysql")
+    assert is_only_a_lead(diagnosis)
+    assert diagnosis.hypotheses[0].fault == "disk_full"
+
+
+def test_one_source_makes_a_cause_likely_and_a_second_one_confirms_it():
+    own_log = logged("mysql", READ_ONLY)
+    assert found(replace(FAILING, logs=own_log)).verdict == "likely"
+    assert found(replace(FAILING, logs=(*own_log, *logged("web", f"mysql: {READ_ONLY}")))).verdict == "confirmed"
+
+
+@pytest.mark.parametrize("error", ["dial tcp 10.9.9.9:7777: connection refused", READ_ONLY])
+def test_an_assumed_dependency_is_not_blamed_for_an_error_that_does_not_name_it(error):
+    diagnosis = found(replace(FAILING, logs=logged("web", error), topology=ASSUMED))
+    assert diagnosis.hypotheses[0].service == "web"
+
+
+def test_behind_an_assumed_call_a_fault_is_the_cause_only_if_the_symptom_follows_it():
+    def verdict(began):
+        logs = lines("mysql", READ_ONLY, range(began, 110, 5))
+        return found(replace(FAILING, logs=logs, topology=ASSUMED)).verdict
+
+    assert verdict(began=-75) == "likely"
+    assert verdict(began=-250) == verdict(began=30) == "inconclusive"
+
+
+def test_a_service_whose_probe_succeeds_is_not_down():
+    metrics = (
+        *FAILING.metrics,
+        moved("web", "instances", "count", 1, 0),
+        moved("web", "probe_success_ratio", "ratio", 1, 1),
+    )
+    logs = logged("proxy", 'connect() failed (111: Connection refused), upstream: "http://web:8081/"')
+    diagnosis = found(replace(FAILING, metrics=metrics, logs=logs))
+    assert diagnosis.cause is None or diagnosis.cause.fault != "service_down"
+    (down,) = (each for each in diagnosis.hypotheses if each.fault == "service_down")
+    assert "The probe of web still succeeds, so it is not down." in [each.what for each in down.against]
+
+
+def test_a_rare_error_beside_a_frequent_one_is_not_the_reason():
+    waits = lines("mysql", LOCK_WAIT, (at / 4 for at in range(-240, 347)))
+    logs = (*lines("mysql", DUPLICATE_KEY, range(-70, 70, 20)), *waits)
+    assert found(replace(FAILING, logs=logs)).cause.fault == "lock_contention"
+
+
+def test_a_reason_that_sets_off_many_plain_errors_still_counts():
+    reason = lines("mysql", "Access denied for user 'shop'@'web' (using password: YES)", range(-62, -56))
+    logs = (*reason, *lines("mysql", "request failed", (at / 4 for at in range(-240, 400))))
+    assert found(replace(FAILING, logs=logs)).cause.fault == "authentication_failure"
+
+
+def test_an_error_that_was_already_routine_is_only_a_lead():
+    during = lines("mysql", DUPLICATE_KEY, range(-70, 70, 20))
+    assert found(replace(FAILING, logs=during)).cause is not None
+    assert is_only_a_lead(found(replace(FAILING, logs=(*lines("mysql", DUPLICATE_KEY, (-1000, -700, -500)), *during))))
+
+
+@pytest.mark.parametrize(("metric", "unit", "peak"), [("cpu_utilization", "percent", 100), ("cpu", "", 98)])
+def test_a_large_change_ranks_above_a_bare_symptom_but_stays_a_lead_without_a_path(metric, unit, peak):
+    metrics = (moved("web", "latency_p99", "ms", 50, 900), moved("carts", metric, unit, 5, peak))
+    diagnosis = found(replace(FAILING, metrics=metrics, topology=Topology()), "web")
+    assert diagnosis.hypotheses[0].service == "carts"
+    assert is_only_a_lead(diagnosis)
+    assert not diagnosis.has_path
+
+
+def test_the_same_change_is_the_cause_with_a_path():
+    metrics = (moved("web", "latency_p99", "ms", 50, 900), moved("carts", "cpu_utilization", "percent", 5, 100))
+    topology = Topology(calls=(("web", "carts"),)).with_unknown_calls()
+    assert found(replace(FAILING, metrics=metrics, topology=topology), "web").cause.service == "carts"
+
+
+@pytest.mark.parametrize("instance", ["db1", "db1:9100"])
+@pytest.mark.parametrize("service", [None, "db1"])
+def test_the_alert_of_a_machine_leads_to_the_programs_on_it(instance, service):
+    topology = Topology(
+        services=(
+            Service(name="mysql", kind="database", runs_on=("db1",)),
+            Service(name="web", kind="api", runs_on=("web1",)),
+        ),
+        machines=(Machine(name="db1"), Machine(name="web1")),
+    )
+    alert = AlertSignal("HostUnhealthy", service, ALERTED, labels=(("instance", instance),))
+    logs = (*logged("mysql", "No space left on device"), *logged("web", "Too many open files"))
+    telemetry = replace(FAILING, metrics=(), logs=logs, alerts=(alert,), topology=topology)
+    diagnosis = diagnose(telemetry, {service: ALERTED} if service else {}).diagnosis
+    assert (diagnosis.hypotheses[0].service, diagnosis.has_path) == ("mysql", True)
