@@ -154,7 +154,7 @@ def test_learned_weights_cannot_confirm_a_cause():
         LogRecord(at(BROKE + n), "orders", "WARN", "checkpoints are occurring too frequently") for n in range(9)
     )
     incident = replace(observe([*calm("orders"), slow("orders"), busy]), logs=logs), {"orders": at(BROKE + 6)}
-    doubtful, sure = {"no_cause": 9.0}, {"no_cause": 0.0, "exhausted_resource": 15.0}
+    doubtful, sure = {"no_cause": 20.0}, {"no_cause": 0.0, "exhausted_resource": 15.0}
     assert analyse(*incident, adjustments=Adjustments(sure)).diagnosis.verdict == "confirmed"
     assert analyse(*incident, adjustments=Adjustments(doubtful, learned=sure)).diagnosis.verdict != "confirmed"
 

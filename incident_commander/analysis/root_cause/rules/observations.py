@@ -207,6 +207,4 @@ def _status_pages(observation: Observation, reading: IncidentReading) -> Iterato
 
 
 def _clue_of(observation: Observation, strength: float) -> Clue:
-    # The name of a service or a metric keeps its case.
-    what = f"T{observation.what[1:]}" if observation.what.startswith("the ") else observation.what
-    return Clue(observation.signal, f"{what}.", strength, observation.since, observation.is_hint)
+    return Clue(observation.signal, observation.sentence, strength, observation.since, observation.is_hint)
