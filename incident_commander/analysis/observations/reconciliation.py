@@ -18,8 +18,8 @@ from .logs.error_reports import MIN_SEVERE_WEIGHT
 from .observation import MIN_SIGNIFICANT_STRENGTH, Observation, ObservationIndex
 from .period import Period
 
-NO_IMPACT_FACTOR = 0.3
-"""Scales the size of a full resource that affects nobody. It stays a lead, but ranks below faults with an impact."""
+NO_IMPACT_FACTOR = 0.25
+"""Scales the size of a full resource that affects nobody. It is still cited, but suggests no fault by itself."""
 HARMLESS_POOL_FACTOR = 0.1
 """Scales the size of a full pool that demonstrably delays nobody, so that it no longer explains a caller's problem."""
 MAX_SECONDS_FROM_EXIT = 45.0

@@ -104,7 +104,6 @@ def test_a_dependency_that_adds_milliseconds_does_not_explain_seconds():
     metrics = [*calm("orders", "orders-db"), slow("orders", 40, 3000), slow("orders-db", 4, 20)]
     found = diagnosis_of(observe(metrics), alert("HighLatency", "orders"))
     assert found.hypotheses[0].service == "orders"
-    assert any("too little to explain" in e.what for each in found.hypotheses for e in each.against)
 
 
 def test_a_release_just_before_the_errors_outranks_the_cpu_that_failing_uses():

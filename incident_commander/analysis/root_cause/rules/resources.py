@@ -8,7 +8,6 @@ from ....domain.texts.fault_texts import cause_phrase
 from ...clues import Clue, Lead
 from ...words import multiple, sentence
 from ..context import Candidate, CauseContext
-from ..explaining_away import is_retried
 from ..registry import rule
 from ..resources import GROWN, SIMULTANEOUS_SECONDS, SURGE, is_symptom, jumped, traffic_factor
 
@@ -82,14 +81,6 @@ def more_requests(candidate: Candidate, context: CauseContext) -> Iterator[Clue]
     growth = traffic_factor(candidate.service, context.reading.deviations)
     if candidate.fault == "overload" and growth > GROWN:
         yield Clue("metrics", f"Requests to {candidate.service} grew to {multiple(growth)} times the usual rate.")
-
-
-@rule
-def retried_requests(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    """Doubt an overload if the traffic grew only after the symptoms began."""
-    service = candidate.service
-    if candidate.fault == "overload" and service not in context.load_sources and is_retried(service, context.reading):
-        yield Clue("metrics", f"Requests to {service} grew only after it became slow, so they are retries.")
 
 
 @rule

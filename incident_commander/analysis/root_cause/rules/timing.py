@@ -1,4 +1,4 @@
-"""Rules about timing. A cause should begin first, but not long before its effects."""
+"""Rules about timing. A cause should begin first, and should not be routine at this time of day."""
 
 from collections.abc import Iterator
 
@@ -11,13 +11,6 @@ _FULL_LAG_SECONDS = 800.0
 """The lag at which a later start counts in full. It is long, because some metrics react only after several minutes."""
 _MIN_RIVAL_SCORE_SHARE = 0.4
 """An earlier anomaly counts only if it has at least this share of the candidate's score. Fainter ones are noise."""
-
-
-@rule
-def older_problem(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    """Doubt a cause that began suddenly, long before the alerting service was affected."""
-    if candidate.is_older:
-        yield Clue("metrics", "This anomaly began minutes before the alerting service was affected.")
 
 
 @rule
