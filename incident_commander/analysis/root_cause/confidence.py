@@ -83,9 +83,12 @@ def _verdict(probability: float, unaided_probability: float, *, can_confirm: boo
 
 def _has_reason(top: Hypothesis, context: CauseContext) -> bool:
     """Return whether it is known why the service fails. An observation can say so although no kind of fault fits."""
-    if top.fault != "unknown":
-        return True
-    return state_behind(top, context) is not None and context.walk.ends_at_own_fault(top.service)
+    state = state_behind(top, context)
+    if top.fault == "unknown":
+        return state is not None and context.walk.ends_at_own_fault(top.service)
+    # Like slowness, a growing backlog shows where work waits, but not why.
+    is_only_backlog = top.fault == "queue_backlog" and state is not None and state.main.kind == "backlog"
+    return not is_only_backlog
 
 
 def lacks_deciding_telemetry(top: Hypothesis, gaps: tuple[Gap, ...]) -> bool:

@@ -9,7 +9,7 @@ from ...domain.texts.titles import UNCONFIRMED, hypothesis_title
 from ...domain.texts.wording import listed
 from ..observations import Observation
 from .context import CauseContext
-from .main_observation import MIN_QUOTED_STRENGTH, state_behind
+from .main_observation import CAPACITY_KINDS, MIN_QUOTED_STRENGTH, state_behind
 from .states import State
 
 _MIN_UNRELATED_STRENGTH = 0.4
@@ -20,10 +20,6 @@ _MAX_AFFECTED_SERVICES = 2
 
 _TRIGGER_PHRASES = {"demand": " under a surge of traffic", "changed": " after a restart or a change", "setting": ""}
 """The kinds of observation that can trigger a fault, and what each adds to the statement of that fault."""
-_CAPACITY_KINDS = frozenset(
-    ("pool_full", "connections_full", "out_of_files", "rate_limited", "backlog", "slow", "busy", "timed_out")
-)
-"""The kinds of observation that a surge of traffic can bring about."""
 _MEASURED_SIGNALS: frozenset[Signal] = frozenset(("metrics", "logs", "traces", "changes", "cluster", "account"))
 _INDIRECT_RULES = frozenset(("fails_by_itself", "origin_of_excess"))
 """The rules whose evidence is a conclusion. A measurement is quoted in preference to it."""
@@ -87,7 +83,7 @@ def _adds_to(other: Observation, main: Observation) -> bool:
 
 def _can_trigger(other: Observation, main: Observation) -> bool:
     if other.kind == "demand":
-        return main.kind in _CAPACITY_KINDS
+        return main.kind in CAPACITY_KINDS
     return other.kind in _TRIGGER_PHRASES
 
 

@@ -7,6 +7,10 @@ from .states import State
 
 MIN_QUOTED_STRENGTH = 0.2
 """The strength at which an observation is worth quoting. Weaker ones are late, brief or routine."""
+CAPACITY_KINDS = frozenset(
+    ("pool_full", "connections_full", "out_of_files", "rate_limited", "backlog", "slow", "busy", "timed_out")
+)
+"""The kinds of observation that a surge of traffic can bring about."""
 
 
 def state_behind(hypothesis: Hypothesis, context: CauseContext) -> State | None:
@@ -17,4 +21,4 @@ def state_behind(hypothesis: Hypothesis, context: CauseContext) -> State | None:
     if hypothesis.fault == "unknown" or hypothesis.fault in observation_kind(state.main.kind).faults:
         return state
     is_surge = hypothesis.fault == "overload" and any(each.kind == "demand" for each in state.observations)
-    return state if is_surge else None
+    return state if is_surge and state.main.kind in CAPACITY_KINDS else None

@@ -28,6 +28,7 @@ def next_steps(ranking: Ranking, confidence: Confidence, context: CauseContext) 
     is_cause_known = confidence.verdict != "inconclusive"
     sentences = (
         next((alert.finding for alert in telemetry.alerts if alert.finding), ""),
+        _missing_link(top, confidence, context) if top and ranking.link != "none" else "",
         _main_step(ranking, confidence, context),
         revert_step(top, telemetry) if top and is_cause_known else "",
         _second_fault(top, context) if top else "",
@@ -44,6 +45,14 @@ def step_for_observation(hypothesis: Hypothesis, context: CauseContext) -> str:
         names = listed(state.unobserved[:_MAX_LISTED_DEPENDENCIES])
         return f"Check {names}, which {hypothesis.service} depends on. No metrics or logs are connected there."
     return observation_kind(state.main.kind).step.replace("SERVICE", hypothesis.service)
+
+
+def _missing_link(top: Hypothesis, confidence: Confidence, context: CauseContext) -> str:
+    """Return what to check if a fault was observed, and only its link to the alert is not proven."""
+    proof, alerted = confidence.proof, sorted(context.reading.alerted)
+    if not proof.is_observed or proof.is_linked or top.defect or not alerted:
+        return ""
+    return f"Check whether {alerted[0]} depends on {top.service}, because no such dependency was observed."
 
 
 def _main_step(ranking: Ranking, confidence: Confidence, context: CauseContext) -> str:

@@ -1,10 +1,12 @@
-"""Checks what a cause is proven by. The same requirements apply to every source: metrics, logs, traces, changes,
-clusters, AWS accounts and plugins.
+"""Checks what a cause is proven by.
+
+The same requirements apply to every source: metrics, logs, traces, changes, clusters, AWS accounts and plugins.
 
 A likely cause needs an observation of a fault in the blamed component, a separate observation that links the component
 to an alert, and nothing that rules it out. A confirmed cause also needs a second, independent source for its reason.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 from ...domain.base import ServiceName
@@ -15,9 +17,10 @@ from ..defects.detected import PROVEN
 from ..meaning.observation_kinds import observation_kind
 from ..observations import Observation
 from .context import Candidate, CauseContext
-from .evidence import Suspect
+from .evidence import RuleClue, Suspect
 from .plugin_rules import PREFIX
 from .registry import LEAD_RULES
+from .requirements import is_missed
 from .resources import WAITING
 
 _OBSERVED_SIGNALS: frozenset[Signal] = frozenset(("metrics", "logs", "traces", "changes", "cluster", "account"))
@@ -63,7 +66,7 @@ class Proof:
 def proof_of(suspect: Suspect, context: CauseContext) -> Proof:
     """Return the requirements that a suspect meets."""
     return Proof(
-        is_observed=_has_observation(suspect, context) and _shows_fault(suspect, context),
+        is_observed=bool(_proving_clues(suspect, context)) and _shows_fault(suspect, context),
         is_linked=_is_linked(suspect, context),
         is_refuted=any(each.rule in _REFUTING_RULES for each in suspect.clues),
         has_second_source=_has_second_source(suspect, context),
@@ -73,10 +76,10 @@ def proof_of(suspect: Suspect, context: CauseContext) -> Proof:
 # An observation about the blamed component
 
 
-def _has_observation(suspect: Suspect, context: CauseContext) -> bool:
-    """Return whether anything but hints supports a suspect. An alert's name and a bare status code are hints."""
-    supporting = (clue for rule, clue in suspect.clues if context.supports(rule, clue) and not clue.is_hint)
-    return any(clue.signal in _OBSERVED_SIGNALS for clue in supporting)
+def _proving_clues(suspect: Suspect, context: CauseContext) -> list[RuleClue]:
+    """Return the observations that support a suspect. An alert's name and a bare status code are only hints."""
+    observed = (each for each in suspect.clues if each.clue.signal in _OBSERVED_SIGNALS and not each.clue.is_hint)
+    return [each for each in observed if context.supports(each.rule, each.clue)]
 
 
 def _shows_fault(suspect: Suspect, context: CauseContext) -> bool:
@@ -88,6 +91,8 @@ def _shows_fault(suspect: Suspect, context: CauseContext) -> bool:
         return not release.is_doubtful
     if context.blamed_change(suspect.service) or suspect.service in context.requests.suspects():
         return True
+    if suspect.fault == "service_down" and not is_missed(suspect.service, context.reading):
+        return False  # only its monitoring has lost contact with it
     if context.walk.ends_at(suspect.service) and not _is_only_higher_usage(suspect, context):
         return True
     return not _may_be_effect(candidate, context) and _has_own_signs(suspect, context)
@@ -178,14 +183,17 @@ def _has_second_source(suspect: Suspect, context: CauseContext) -> bool:
     """Return whether the reason is shown by two kinds of telemetry, or by the telemetry of two components."""
     if any(each.stored is suspect.defect and each.certainty >= PROVEN for each in context.reading.defects):
         return True  # the platform reports the failure, and its objects show why
-    sources = {(each.signal, each.source) for each in _observations_of_reason(suspect, context)}
-    for rule, clue in suspect.clues:
-        gives_reason = (
-            rule in _REASON_RULES or rule.startswith(PREFIX) or (rule in LEAD_RULES and rule != "stated_fault")
-        )
-        if gives_reason and context.supports(rule, clue) and not clue.is_hint and clue.signal in _OBSERVED_SIGNALS:
-            sources.add((clue.signal, suspect.service))
-    return len(sources) > 1
+    observed = {(each.signal, each.source) for each in _observations_of_reason(suspect, context)}
+    # Another rule's clue from the same kind of telemetry may rest on the very same series or lines.
+    other_signals = set(_signals_of_reason(suspect, context)) - {signal for signal, _ in observed}
+    return len(observed) + len(other_signals) > 1
+
+
+def _signals_of_reason(suspect: Suspect, context: CauseContext) -> Iterator[Signal]:
+    for rule, clue in _proving_clues(suspect, context):
+        is_lead_rule = rule in LEAD_RULES or rule.startswith(PREFIX)
+        if rule in _REASON_RULES or (is_lead_rule and rule != "stated_fault"):
+            yield clue.signal
 
 
 def _observations_of_reason(suspect: Suspect, context: CauseContext) -> list[Observation]:

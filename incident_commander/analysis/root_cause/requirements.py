@@ -24,7 +24,7 @@ def has_evidence_for(fault: FaultKind, service: ServiceName, reading: IncidentRe
     # Callers retry when idle sessions have taken the connections, so more traffic then proves nothing.
     if "held" not in signs and _has_more_traffic(service, reading):
         signs.add("traffic")
-    if "unmonitored" not in signs and _is_missed(service, reading):
+    if "unmonitored" not in signs and is_missed(service, reading):
         signs.add("missed")
     return has_requirements(fault, signs)
 
@@ -64,7 +64,7 @@ def _has_more_traffic(service: ServiceName, reading: IncidentReading) -> bool:
     return any(traffic_factor(name, reading.deviations) > GROWN for name in on_the_way)
 
 
-def _is_missed(service: ServiceName, reading: IncidentReading) -> bool:
+def is_missed(service: ServiceName, reading: IncidentReading) -> bool:
     """Return whether the callers of a service have problems, or whether no caller has metrics that could show any."""
     complaining = (each.source for each in reading.observations if each.kind != "unmonitored")
     failing = {*reading.symptomatic, *reading.alerted, *complaining}

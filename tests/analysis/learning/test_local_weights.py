@@ -55,3 +55,10 @@ def test_of_a_large_diagnosis_the_likeliest_rows_and_no_cause_are_stored() -> No
     rows = [Row(None, "unknown", {}, -5.0), *(Row(f"s{n}", "overload", {"busy": n / 1000}, 0.0) for n in range(1000))]
     kept = likeliest_rows(rows, START)
     assert (len(kept), kept[0].service, kept[1].service) == (MAX_ROWS, None, "s999")
+
+
+def test_an_example_that_was_stored_with_a_rule_that_no_longer_exists_still_teaches():
+    rows = [Row("db", "overload", {"own_symptom": 1.0, "first_error": 1.0}), Row("web", "unknown", {"no_cause": 1.0})]
+    learned = learn_weights([Example(rows, "db", ())], {"own_symptom": 1.0, "no_cause": 3.0})
+    assert learned["own_symptom"] > 1.0
+    assert "first_error" not in learned

@@ -78,6 +78,25 @@ def test_a_service_whose_probe_succeeds_is_not_down():
     assert "The probe of web still succeeds, so it is not down." in [each.what for each in down.against]
 
 
+def test_a_store_that_nobody_misses_is_not_down():
+    metrics = (moved("web", "error_ratio", "ratio", 0, 0), moved("mysql", "instances", "count", 1, 0))
+    logs = logged("mysql", "Query took 12 ms")[:1]
+    assert is_only_a_lead(found(replace(FAILING, metrics=metrics, logs=logs), "mysql"))
+
+
+def test_a_fault_without_a_proven_link_says_what_to_check():
+    diagnosis = found(replace(FAILING, logs=lines("mysql", READ_ONLY, range(-250, 110, 5)), topology=ASSUMED))
+    assert diagnosis.next_question.startswith("Check whether proxy depends on mysql")
+
+
+def test_a_growing_backlog_shows_the_failing_worker_but_no_reason():
+    services = (Service(name="jobs", kind="queue"), Service(name="mailer", kind="worker"))
+    metrics = (moved("jobs", "queue_depth", "count", 0, 400), moved("mailer", "cpu_utilization", "percent", 20, 20))
+    telemetry = replace(FAILING, metrics=metrics, topology=Topology(services=services, calls=(("mailer", "jobs"),)))
+    diagnosis = found(telemetry, "jobs")
+    assert (diagnosis.cause, diagnosis.place.service) == (None, "mailer")
+
+
 def test_a_rare_error_beside_a_frequent_one_is_not_the_reason():
     waits = lines("mysql", LOCK_WAIT, (at / 4 for at in range(-240, 347)))
     logs = (*lines("mysql", DUPLICATE_KEY, range(-70, 70, 20)), *waits)

@@ -51,7 +51,6 @@ class RequestChanges:
             operations are included.
         diverted: For each service, the clearest finding that requests leave their usual path at that service.
         failing: The share of the additional failures that begin in each service.
-        traced: The services that have enough spans to be ruled out.
     """
 
     growth: float = 0.0
@@ -60,7 +59,6 @@ class RequestChanges:
     stalled: float = 0.0
     diverted: Mapping[ServiceName, Diversion] = field(default_factory=dict)
     failing: Mapping[ServiceName, float] = field(default_factory=dict)
-    traced: frozenset[ServiceName] = frozenset()
 
     @property
     def slower(self) -> float:
@@ -100,7 +98,6 @@ def request_changes(spans: Iterable[Span], onset: float, logs: tuple[LogRecord, 
         stalled=_strongest_stall(delays, total_ms),
         diverted=diversions(executions, logs, onset),
         failing=_failure_shares(executions, min(changed_at, onset)),
-        traced=frozenset(delay.operation.service for delay in delays),
     )
 
 
