@@ -13,6 +13,7 @@ from ..analysis.learning.track_record import Calibration, Pattern, Reliability, 
 from ..domain.alert import Alert
 from ..domain.base import IncidentId, RunId, Value
 from ..domain.event import INSTALLATION, EventKind, NewEvent
+from ..domain.findings import Diagnosis, Hypothesis
 from ..domain.labels import CauseLabel
 from ..domain.memory import (
     NOTHING_RECALLED,
@@ -190,8 +191,8 @@ def remembered_of(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered
     receipt = record.receipt
     done = plan is not None and plan.action is not None and receipt is not None and receipt.applied
     proof = _proof(record) if done else "open"
-    lead = diagnosis.hypotheses[0] if diagnosis is not None and diagnosis.hypotheses else None
-    leading = Cause(service=lead.service, fault=lead.fault) if lead is not None and lead.fault != "unknown" else None
+    lead = _lead_with_known_fault(diagnosis)
+    leading = Cause(service=lead.service, fault=lead.fault) if lead else None
     symptoms = recollection.symptoms_of(record.anomalies, alerts)
     ended_at = incident.ended_at or record.events[-1].occurred_at
     resolved = incident.status == "resolved"
@@ -213,7 +214,7 @@ def remembered_of(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered
         status=incident.status,
         verdict=incident.verdict,
         leading=leading,
-        stated=lead.probability if lead is not None and leading is not None else None,
+        stated=lead.probability if lead else None,
         failing=diagnosis.place.service if diagnosis and diagnosis.place else None,
         title=capitalised_title(diagnosis) if diagnosis else "",
         missing_data=missing_data(diagnosis),
@@ -222,6 +223,12 @@ def remembered_of(record: IncidentRecord, alerts: Sequence[Alert]) -> Remembered
         proof=proof,
         votes=_votes(record, plan) if done and plan else (),
     )
+
+
+def _lead_with_known_fault(diagnosis: Diagnosis | None) -> Hypothesis | None:
+    if diagnosis is None or not diagnosis.hypotheses or diagnosis.hypotheses[0].fault == "unknown":
+        return None
+    return diagnosis.hypotheses[0]
 
 
 def _proof(record: IncidentRecord) -> Proof:

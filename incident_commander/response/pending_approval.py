@@ -8,6 +8,7 @@ from pydantic import Field
 from ..actions.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
 from ..agents.plan_reason import plan_reason
 from ..domain.base import Digest, IncidentId, UtcDatetime, Value
+from ..domain.findings import Diagnosis
 from ..domain.plan import ActionName, Argument, Plan
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
@@ -100,9 +101,7 @@ def pending_approval(
         irreversible=undo is None,
         arguments=_fields(plan, catalogue),
         checks=tuple(text.check_text(check) for check in plan.checks),
-        blast_radius=(", ".join(diagnosis.blast_radius) or "No other service is known to be affected.")
-        if diagnosis
-        else "",
+        blast_radius=_blast_radius(diagnosis),
         reason=request.reason,
         disagreement=disagreement_text(opinion),
         disagreement_key=opinion.key if opinion else "",
@@ -114,6 +113,12 @@ def pending_approval(
         requested_at=event.recorded_at,
         expires_at=request.expires_at,
     )
+
+
+def _blast_radius(diagnosis: Diagnosis | None) -> str:
+    if diagnosis is None:
+        return ""
+    return ", ".join(diagnosis.blast_radius) or "No other service is known to be affected."
 
 
 def _fields(plan: Plan, catalogue: Catalogue) -> tuple[ArgumentField, ...]:

@@ -74,12 +74,17 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
     if diagnosis.next_question:
         yield ""
         yield from _labelled("Next step", diagnosis.next_question)
-    observed = case.observations
+    yield ""
+    yield from _data_summary(diagnosed)
+
+
+def _data_summary(diagnosed: DiagnosedCase) -> Iterator[str]:
+    """Yield the lines that say how much telemetry was read, and how long that took."""
+    observed = diagnosed.case.observations
     points = sum(series.values.size for series in observed.metrics)
     objects = sum(len(found) for state in observed.clusters for found in state.objects.values())
     cluster = f"{objects:,} Kubernetes objects, " if observed.clusters else ""
     cluster += f"{sum(len(each.resources) for each in observed.accounts):,} AWS resources, " * bool(observed.accounts)
-    yield ""
     yield from wrapped(
         f"Looked at {counted(len(observed.metrics), 'metric')} ({counted(points, 'sample')}), "
         f"{counted(len(observed.logs), 'log line')}, {cluster}{counted(len(observed.traces), 'span')} "
