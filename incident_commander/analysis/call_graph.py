@@ -37,14 +37,13 @@ class CallGraph:
 def call_graph(observations: Observations) -> CallGraph:
     """Build the call graph from the topology and traces.
 
-    If there is no topology, also use service names in log lines.
+    If there is no topology, also use service names in log lines. Neither traces nor logs add a call that a person has
+    ruled out.
     """
-    edges = set(observations.topology.calls) | set(span_edges(observations.traces)) - {*observations.topology.not_calls}
+    ruled_out = set(observations.topology.not_calls)
+    edges = set(observations.topology.calls) | (set(span_edges(observations.traces)) - ruled_out)
     if not observations.topology.calls:
-        names = {series.service for series in observations.metrics} | {log.service for log in observations.logs}
-        for record in observations.logs:
-            if record.level in ("WARN", "ERROR", "FATAL"):
-                edges |= {(record.service, name) for name in mentioned(record.message, names) if name != record.service}
+        edges |= set(_log_edges(observations)) - ruled_out
         edges = {(caller, callee) for caller, callee in edges if (callee, caller) not in edges or caller < callee}
     callees: dict[ServiceName, set[ServiceName]] = {}
     callers: dict[ServiceName, set[ServiceName]] = {}
@@ -85,3 +84,11 @@ def reached_from(start: Name, neighbours: Mapping[Name, frozenset[Name]]) -> tup
         seen.update(layer)
         order.extend(layer)
     return tuple(order)
+
+
+def _log_edges(observations: Observations) -> Iterable[tuple[ServiceName, ServiceName]]:
+    """Yield (caller, callee) for every other service that a service mentions in a warning or an error."""
+    names = {series.service for series in observations.metrics} | {log.service for log in observations.logs}
+    for record in observations.logs:
+        if record.level in ("WARN", "ERROR", "FATAL"):
+            yield from ((record.service, name) for name in mentioned(record.message, names) if name != record.service)

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 from incident_commander.agents.diagnosis import diagnose
+from incident_commander.analysis.root_cause.reading import IncidentReading
 from incident_commander.domain.ports import SourceUnavailable
 from incident_commander.domain.telemetry import AlertSignal, Gap, MetricSeries
 from incident_commander.response.quiet_days import with_quiet_days
@@ -45,6 +46,12 @@ async def test_a_load_that_did_no_harm_on_an_earlier_day_is_not_the_cause(days, 
     assert found.cause is None
     load = next(each for each in found.hypotheses if each.service == "mysql" and each.fault != "unknown")
     assert f"mysql was just as busy at this time {when}, and no alert fired then." in [e.what for e in load.against]
+
+
+def test_another_earlier_day_is_named_by_its_distance():
+    today = TODAY.metrics[-1]
+    earlier = replace(today, timestamps=today.timestamps - 3 * 86400, values=np.full(TIMES.size, 97.0))
+    assert IncidentReading(TODAY).period.recurs(today, [earlier]) == "3 days ago"
 
 
 async def test_a_load_that_is_new_today_is_the_cause():

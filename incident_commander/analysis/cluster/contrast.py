@@ -23,11 +23,17 @@ _MIN_PODS_TO_BLAME_LOCATION = 2
 
 @dataclass(frozen=True, slots=True)
 class _Trait:
-    """A property in which pods can differ. `read` returns an empty string if a pod's value is unknown."""
+    """A property in which pods can differ.
+
+    Attributes:
+        read: Returns a pod's value, or an empty string if it is unknown.
+        is_node: Whether the value is the name of a node, whose agents can be compared with those of other nodes.
+    """
 
     phrase: str
     read: Callable[[Pod], str]
     min_failing_pods: int = 1
+    is_node: bool = False
 
 
 def healthy_pods(app: App, cluster: Cluster) -> list[Pod]:
@@ -80,7 +86,7 @@ def _traits(apps: list[App], cluster: Cluster) -> list[_Trait]:
     return [
         _Trait("of revision", revision_of),
         _Trait("on the architecture", lambda pod: label_of(pod, ARCHITECTURE, cluster)),
-        _Trait("on node", lambda pod: pod.spec.node_name, _MIN_PODS_TO_BLAME_LOCATION),
+        _Trait("on node", lambda pod: pod.spec.node_name, _MIN_PODS_TO_BLAME_LOCATION, is_node=True),
         _Trait("in zone", lambda pod: label_of(pod, ZONE, cluster), _MIN_PODS_TO_BLAME_LOCATION),
     ]
 
@@ -95,7 +101,7 @@ def _difference_in(trait: _Trait, failing: list[Pod], healthy: list[Pod], cluste
     if value in healthy_values or "" in failing_values | healthy_values:
         return ""
     others = f"those {trait.phrase} {listed(sorted(healthy_values))}" if len(healthy_values) == 1 else "the others"
-    missing = missing_agents(value, healthy, cluster) if trait.phrase == "on node" else ""
+    missing = missing_agents(value, healthy, cluster) if trait.is_node else ""
     return f"Only the pods {trait.phrase} {value} fail, and {others} are healthy. {missing}".strip()
 
 

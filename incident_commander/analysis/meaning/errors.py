@@ -23,17 +23,24 @@ MAX_WORD_CHARACTERS = 200
 """The length up to which a word, such as a path or an ARN, is completed when a quotation is shortened."""
 MAX_HEDGE_DISTANCE_CHARACTERS = 30
 """A word such as "perhaps" refers to a reason only if it comes this shortly before it."""
-MIN_SPECIFIC_WEIGHT = 0.5
+MIN_WEIGHT_BEFORE_HINTS = 0.5
 """The phrases of a kind with less weight, such as "bad gateway", are tried only after the hints of all kinds."""
 
-_CODE_LINE = re.compile(r'^(?:\s+(?:at |File "|\S)|.{0,120}?\bSTATEMENT:  ).*', re.MULTILINE)
+_EXCEPTION_LINE = r"(?:Caused by|Suppressed): |(?:[\w$]+\.)*(?:[A-Z][\w$]*)?(?:Error|Exception): "
+"""Matches the start of the line on which an exception states its type and its message."""
+_CODE_LINE = re.compile(
+    rf"(?<=\n)[ \t]+(?!{_EXCEPTION_LINE})\S.*"  # an indented line after the first
+    r'|\A[ \t]+(?:at |File ").*'  # a stack frame that was logged as a message of its own
+    r"|^.{0,120}?\bSTATEMENT:  .*",  # the query that PostgreSQL logs after an error
+    re.MULTILINE,
+)
 """Matches the lines that show code or a query rather than what went wrong."""
 _ONLY_MENTIONED = re.compile(r"(?<![\w.])[A-Z]\w*(?:Error|Exception)(?= [a-z])|-XX:\S+|\b\w+ ?= ?\d\w*")
 """Matches the settings and the names of exceptions that a routine line merely mentions."""
 _HEDGE = re.compile(r"\b(?:perhaps|possibl[ey]|probably|maybe|might|may (?:be|have))\b")
 """Matches the words with which a program guesses at a reason."""
 _HEADER = re.compile(
-    r"^(?:Caused by: |.{0,120}?\b(?:(?i:error|warn(?:ing)?)|FATAL|INFO|LOG)\b[\]: -]+(?:[\d#]+: \*\d+ )?)"
+    r"^(?:[ \t]*Caused by: |.{0,120}?\b(?:(?i:error|warn(?:ing)?)|FATAL|INFO|LOG)\b[\]: -]+(?:[\d#]+: \*\d+ )?)"
 )
 """Matches the start of a line up to its level, which usually holds the time and the logger."""
 _REST_OF_WORD = re.compile(rf"\S{{0,{MAX_WORD_CHARACTERS}}}")
@@ -135,7 +142,8 @@ def _excerpt_start(line: str, reason_at: int) -> int:
     header = _HEADER.match(line)
     # A word such as "error" after the reason, or late in a line without one, belongs to the message.
     max_header_end = reason_at or len(line) // 2
-    start = header.end() if header and header.end() <= max_header_end else 0
+    indentation = len(line) - len(line.lstrip(" \t"))
+    start = header.end() if header and header.end() <= max_header_end else indentation
     if len(line) - start <= MAX_EXCERPT_CHARACTERS or reason_at - start <= MAX_CHARACTERS_BEFORE_REASON:
         return start
     space = line.find(" ", reason_at - MAX_CHARACTERS_BEFORE_REASON, reason_at)
@@ -162,7 +170,7 @@ def _matchers() -> list[_Matcher]:
             # The hints of a change, such as "reloading", leave no doubt that something was changed.
             matchers.append(_Matcher(name, _any_of(kind.hints), is_vague=name != "changed"))
     stated = [each for each in matchers if not each.is_vague]
-    specific = [each for each in stated if observation_kind(each.kind).weight >= MIN_SPECIFIC_WEIGHT]
+    specific = [each for each in stated if observation_kind(each.kind).weight >= MIN_WEIGHT_BEFORE_HINTS]
     vague = [each for each in matchers if each.is_vague]
     general = [each for each in stated if each not in specific]
     return [*specific, *vague, *general]

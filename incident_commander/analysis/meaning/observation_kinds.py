@@ -4,9 +4,9 @@ import re
 from collections.abc import Set
 from functools import cache
 from pathlib import Path
-from typing import Literal
+from typing import Literal, Self
 
-from pydantic import Field, field_validator
+from pydantic import Field, field_validator, model_validator
 
 from ...domain.base import Value
 from ...domain.files.toml import load_toml
@@ -37,6 +37,11 @@ EXHAUSTED = frozenset(("out_of_space", "out_of_memory", "memory_limit"))
 SIDE_EFFECTS = frozenset(("idle", "error", "new_message", "demand", "abandoned"))
 """The kinds that a healthy component also shows when something near it fails."""
 
+_OTHER_SIGNS = frozenset(
+    ("deployment", "change", "cpu", "memory", "disk", "queue", "pool", "traffic", "missed", "watched")
+)
+"""What a fault may require besides kinds of observation. `root_cause/requirements.py` looks for these signs."""
+
 
 class ObservationKind(Value):
     """One kind of observation. `observation_kinds.toml` explains the fields."""
@@ -64,6 +69,16 @@ class ObservationKind(Value):
 class _File(Value):
     requires: dict[FaultKind, tuple[frozenset[str], ...]]
     kinds: dict[str, ObservationKind]
+
+    @model_validator(mode="after")
+    def _known_requirements(self) -> Self:
+        for fault, groups in self.requires.items():
+            if unknown := frozenset().union(*groups) - self.kinds.keys() - _OTHER_SIGNS:
+                raise ValueError(
+                    f"{fault} requires {min(unknown)!r}, which is unknown; "
+                    f"use a kind of observation or one of {', '.join(sorted(_OTHER_SIGNS))}"
+                )
+        return self
 
 
 def observation_kind(name: str) -> ObservationKind:

@@ -27,6 +27,9 @@ EARLIER_PEAK_QUANTILE = 0.9
 MIN_SHARE_OF_TODAYS_RISE = 0.7
 """An earlier day counts as equally high if it reached this share of today's rise, because no two days are alike."""
 
+_DAY_NAMES = {1: "yesterday", 7: "last week"}
+"""What an earlier day is called, by the number of days since then."""
+
 
 @dataclass(frozen=True, slots=True)
 class Period:
@@ -73,7 +76,7 @@ class Period:
                 continue
             days_ago = round((self.onset - earlier.timestamps[-1]) / DAY_SECONDS)
             if days_ago and self._was_as_high(earlier, series):
-                return "yesterday" if days_ago == 1 else "last week"
+                return _DAY_NAMES.get(days_ago, f"{days_ago} days ago")
         return ""
 
     def _was_as_high(self, earlier: MetricSeries, today: MetricSeries) -> bool:

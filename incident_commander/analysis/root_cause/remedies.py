@@ -53,7 +53,19 @@ _SETTINGS_FILE = re.compile(
     r"\.(ya?ml|toml|ini|cfg|conf|properties|env|tf|tfvars|json|hcl|cnf|xml)$|(^|/)\.env[^/]*$|(^|/)(Corefile|Caddyfile)$|(^|/)(config|configs|conf)/"
 )
 _CODE_FILE = re.compile(r"\.(go|py|java|kt|scala|js|ts|jsx|tsx|rb|rs|c|cc|cpp|h|cs|php|ex|erl|swift|sql|proto|lua|sh)$")
-_DATA_DELETION = re.compile(r"^\+.*\b(drop\s+(column|table)|truncate|delete\s+from)\b", re.IGNORECASE | re.MULTILINE)
+_DATA_DELETION = re.compile(
+    r"""
+    ^\+.*\b(DROP\s+(COLUMN|TABLE)|TRUNCATE|DELETE\s+FROM)[ \t]+[\w"`\[{$%]  # keywords in upper case, and a name
+    | ^\+(.*["'`;(])?[ \t]*(?i:  # in any case, a statement that begins a line or a string
+        (alter\s+table\s.*)?drop\s+(column|table)\s
+        | truncate\s+table\s
+        | truncate\s+[\w."]+(,\s*[\w."]+)*(;|\s+cascade\b|\s+restart\s+identity\b)
+        | delete\s+from\s+[\w."`]+(;|(\s+as)?(\s+\w+)?[\s+]+(where|using)\b)
+    )
+    """,
+    re.MULTILINE | re.VERBOSE,
+)
+"""Matches an added line of SQL that deletes data. The same words also occur in comments, labels and style sheets."""
 
 
 def remedy_for(

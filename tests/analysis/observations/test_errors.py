@@ -29,6 +29,23 @@ def test_the_code_in_a_stack_trace_is_not_read_as_a_reason():
     assert (parse_error(trace).kind, parse_error(trace).excerpt) == ("exception", "KeyError: 7")
 
 
+@pytest.mark.parametrize(
+    ("message", "excerpt"),
+    [
+        ("Request failed\n\nNo space left on device", "No space left on device"),
+        (" No space left on device", "No space left on device"),
+        ("Request failed\n\tCaused by: a.b.WriteException: disk full", "a.b.WriteException: disk full"),
+        ("Request failed\n  java.lang.OutOfMemoryError: Metaspace", "java.lang.OutOfMemoryError: Metaspace"),
+    ],
+)
+def test_a_blank_line_or_indentation_does_not_hide_a_reason(message, excerpt):
+    assert parse_error(message).excerpt == excerpt
+
+
+def test_a_stack_frame_that_is_logged_by_itself_gives_no_reason():
+    assert parse_error("\tat com.shop.OomKiller.run(OomKiller.java:7)") is None
+
+
 def test_a_clock_that_is_off_by_milliseconds_is_no_fault():
     assert parse_error("clock skew of 439 ms against the time server") is None
 

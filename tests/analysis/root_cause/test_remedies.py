@@ -40,6 +40,40 @@ def test_a_guilty_change_is_taken_back_the_way_it_came(given: Change, word: Reme
     assert remedy_for(cause("bad_deploy"), given) == word
 
 
+@pytest.mark.parametrize(
+    "line",
+    [
+        "TRUNCATE orders;",
+        "truncate orders, items cascade;",
+        "truncate table orders",
+        'cursor.execute("TRUNCATE orders")',
+        'db.exec("delete from orders where id < 7")',
+        "delete from orders\n+where id < 7;",
+        "alter table orders drop column note;",
+        "drop table if exists orders;",
+    ],
+)
+def test_a_change_that_deletes_data_is_rolled_forward(line: str) -> None:
+    assert remedy_for(cause("bad_deploy"), change("orders.py", detail=f"+ {line}")) == "roll-forward"
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        '<p class="truncate">',
+        '<p class="truncate flex">',
+        "@apply truncate flex;",
+        "title = truncate(title, 80);",
+        "SELECT TRUNCATE(price, 2) FROM orders;",
+        "# delete from the cache first",
+        'label = "Delete from cart"',
+        "// users can drag and drop table rows",
+    ],
+)
+def test_words_of_sql_outside_a_statement_do_not_prevent_a_rollback(line: str) -> None:
+    assert remedy_for(cause("bad_deploy"), change("orders.py", detail=f"+ {line}")) == "rollback"
+
+
 def test_code_that_a_flag_switched_on_is_switched_off() -> None:
     assert remedy_for(cause("bad_deploy"), change("orders.go"), behind_flag=True) == "feature-flag-disable"
 

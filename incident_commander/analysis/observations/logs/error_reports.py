@@ -26,8 +26,8 @@ WEAK_LINE_SIZE = 0.3
 """The size of a single line that healthy systems log too, such as a timeout."""
 MIN_SEVERE_WEIGHT = 1.0
 """A kind with this weight explains an incident by itself."""
-MIN_SPECIFIC_WEIGHT = 0.6
-"""A kind with less weight describes a symptom rather than a reason."""
+MIN_SINGLE_LINE_WEIGHT = 0.6
+"""A kind with less weight describes a symptom rather than a reason, so a single line of it says little."""
 CONNECTION_ERROR_FADE_SECONDS = 20.0
 """Failed connections lose size if they ended this long before the first alert, because every start causes a few."""
 RECOVERY_FADE_SECONDS = 60.0
@@ -104,7 +104,7 @@ def _size_of_single_line(error: NewError) -> float:
     kind = observation_kind(error.reason.kind)
     if kind.is_event:  # such as a crash, which is logged only once
         return 1.0
-    if error.group.is_routine or kind.weight < MIN_SPECIFIC_WEIGHT:
+    if error.group.is_routine or kind.weight < MIN_SINGLE_LINE_WEIGHT:
         return WEAK_LINE_SIZE
     if kind.weight >= MIN_SEVERE_WEIGHT:
         return SEVERE_LINE_SIZE

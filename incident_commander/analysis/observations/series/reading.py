@@ -58,8 +58,12 @@ def _read_shifts(metrics: Sequence[Metric], components: Components) -> Iterator[
             continue
         kind = kind_after_timeouts(match.kind, metric, metrics)
         dependency = components.called_in(metric.series.service, metric.name, metric.labels)
-        if not _is_noise(kind, metric.series.service, dependency, components):
-            yield _observation(metric, kind, match.shift, dependency=dependency, components=components)
+        if _is_noise(kind, metric.series.service, dependency, components):
+            continue
+        if dependency:
+            yield _about_dependency(metric, kind, match.shift, dependency)
+        else:
+            yield _about_own_service(metric, kind, match.shift, components)
 
 
 def _is_noise(kind: str, service: ServiceName, dependency: ServiceName | None, components: Components) -> bool:
@@ -75,12 +79,17 @@ def _is_noise(kind: str, service: ServiceName, dependency: ServiceName | None, c
     return False
 
 
-def _observation(
-    metric: Metric, kind: str, shift: LevelShift, *, dependency: ServiceName | None, components: Components
-) -> Observation:
-    if dependency:
-        # A flag about a dependency, such as a proxy's state of a backend, says whether it is available.
-        return metric.observation("unavailable" if kind == "setting" else kind, shift, about=dependency)
+def _about_dependency(metric: Metric, kind: str, shift: LevelShift, dependency: ServiceName) -> Observation:
+    """Return an observation about the dependency that a series names, even if the kind's `about` is `self`.
+
+    Such a series measures the requests to that dependency, so a reason in its labels is the dependency's answer.
+    """
+    # A flag about a dependency, such as a proxy's state of a backend, says whether it is available.
+    return metric.observation("unavailable" if kind == "setting" else kind, shift, about=dependency)
+
+
+def _about_own_service(metric: Metric, kind: str, shift: LevelShift, components: Components) -> Observation:
+    """Return an observation about the service that reports a series. It is a hint if a dependency may be at fault."""
     service = metric.series.service
     may_be_passed_on = observation_kind(kind).about != "self" and kind != "failing"
     measures_service_itself = components.is_store(service) or "probe" in metric.name
