@@ -40,9 +40,9 @@ def leads_to_act_on(telemetry: Observations) -> Leads:
         _leak_lead(deviation)
         for deviation in deviations
         if _memory_outgrows_traffic(deviation, deviations)
-        and leads.at(deviation.series.service, "memory_leak") is not None
+        and leads.strongest_for(deviation.series.service, "memory_leak") is not None
     ]
-    return Leads((*leads.leads, *confirmed_leaks), leads.passing)
+    return Leads((*leads.leads, *confirmed_leaks), leads.transients)
 
 
 def leads_without_changes(telemetry: Observations) -> Leads:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from ..analysis.anomalies.deviations import Deviation, deviations_seen
 from ..analysis.call_graph import call_graph, mentioned
 from ..analysis.changes.review import Review, review_by_words
-from ..analysis.clues import Lead, Passing
+from ..analysis.clues import Lead, Transient
 from ..analysis.logs.patterns import Pattern
 from ..analysis.meaning.metric_kinds import NO_TROUBLE, meaning_of
 from ..analysis.root_cause.lead_rules.load_surges import are_repeated
@@ -93,7 +93,7 @@ class Signs:
     demand: float
     leads: tuple[Lead, ...]
     filler: Filler | None
-    self_recovery: Passing | None
+    self_recovery: Transient | None
 
 
 def read_signs(telemetry: Observations) -> dict[ServiceName, Signs]:
@@ -165,7 +165,7 @@ class _SignsReader:
             demand=traffic_growth * _usual_cpu_usage(problem.deviations),
             leads=problem.leads,
             filler=_filler(problem.leads, self._telemetry),
-            self_recovery=self._leads.passing_at(service, self._graph),
+            self_recovery=self._leads.transient_at(service, self._graph),
         )
 
     def _problem_of(self, service: ServiceName) -> _Problem:

@@ -1,7 +1,7 @@
 """Defines the results that evidence rules return.
 
-A `Clue` is one observation, a `Lead` is a suspected cause, and a `Passing` is a reason to expect that a problem will
-end by itself.
+A `Clue` is one argument for or against a cause, a `Lead` is a suspected cause, and a `Transient` is a reason to expect
+that a problem will end by itself.
 """
 
 import math
@@ -23,11 +23,12 @@ REFUTING = -1.5
 
 @dataclass(frozen=True, slots=True)
 class Clue:
-    """One observation about a cause. Its weight as evidence is its strength multiplied by the weight of its rule.
+    """One argument about a cause. Its weight as evidence is its strength multiplied by the weight of its rule.
 
     Attributes:
         what: The observation as a sentence.
-        strength: How fully the rule applies, up to 1. It is negative if the observation contradicts the cause.
+        strength: How fully the rule applies, where 1 is typical of a clear case. It is negative if the clue counts the
+            other way than the rule usually does.
         at: When the observed event began in seconds since the epoch, or None if it began with the problem.
         is_hint: Whether it only suggests the cause, as a bare status code does. A hint is never proof.
     """
@@ -73,7 +74,7 @@ class Lead:
 
 
 @dataclass(frozen=True, slots=True)
-class Passing:
+class Transient:
     """A reason to expect that a problem in a service will end by itself.
 
     Attributes:

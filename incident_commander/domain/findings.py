@@ -244,7 +244,7 @@ class Diagnosis(Value):
 
     Attributes:
         location: The faulty service, the kind of fault and its start time. None if nothing is suspected.
-        first_failing: The service whose own problems began first.
+        first_failing: The service of the most probable cause, where the failure is taken to have begun.
         blast_radius: The services that are affected by the failure, nearest first.
         next_question: What a responder should check next.
         also_changed: The suspected services' metrics that changed most when the problem began. The clearest change

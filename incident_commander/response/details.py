@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import timedelta
 
 from ..analysis.changes.releases.cohorts import unreported_releases
-from ..analysis.root_cause.suspects import leading_suspects
+from ..analysis.root_cause.detail_targets import leading_suspects
 from ..domain.base import ServiceName
 from ..domain.ports import DetailsPort, SourceUnavailable
 from ..domain.telemetry import Details, Gap, Observations, Suspect, Window

@@ -8,7 +8,7 @@ from datetime import timedelta
 import numpy as np
 
 from ..analysis.root_cause.alerts import beyond_threshold
-from ..analysis.root_cause.suspects import busier_services
+from ..analysis.root_cause.detail_targets import busier_services
 from ..domain.alert import Alert
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.telemetry import AlertSignal, Details, Observations, Suspect, Window

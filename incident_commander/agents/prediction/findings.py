@@ -158,7 +158,7 @@ def _persistence(case: Case, leads: Leads) -> float:
     impact = harm_now(deviations_seen(case.observations), case.impact)
     release = blamed_release(case.observations)
     return max(
-        impact * (1.0 - (1.0 - _TRANSIENT_PERSISTENCE) * leads.passes),
+        impact * (1.0 - (1.0 - _TRANSIENT_PERSISTENCE) * leads.transient_probability),
         release.certainty if release else 0.0,
         *_compromised(leads).values(),
         *_stopped(leads).values(),

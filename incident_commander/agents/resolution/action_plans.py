@@ -186,7 +186,7 @@ def _change_to_roll_back(signs: Signs, cause: Hypothesis, telemetry: Observation
     diagnosed = [change for change in signs.deploys if change.reference == cause.change]
     suspected = [review.change for review in signs.suspected_changes]
     releases = [change for change in signs.deploys if change.kind == "deploy"]
-    first_symptoms = reading_of(telemetry).first_alerted
+    first_symptoms = reading_of(telemetry).alert_symptoms
     for change in (*diagnosed, *suspected, *releases):
         if not first_symptoms.precede(change):
             return change.reference

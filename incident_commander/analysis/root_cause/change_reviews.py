@@ -11,7 +11,7 @@ from ..observations import Observation
 from ..weights import prior_weights
 from .context import CauseContext
 from .evidence import judge_candidates
-from .registry import FOR_ALL_AGENTS
+from .plugin_rules import PREFIX
 from .resources import SIMULTANEOUS_SECONDS
 
 _MAX_REVIEWED_SERVICES = 8
@@ -20,6 +20,8 @@ _FAULTS_WITHOUT_CHANGE: frozenset[FaultKind] = frozenset(
     ("dependency_failure", "certificate_expiry", "node_failure", "clock_skew", "bad_data", "quota_exhaustion")
 )
 """The kinds of fault that happen to a service although nobody changed it."""
+_RULES_WITHOUT_CHANGE = frozenset(("more_demand", "always_full", "throttled_by_neighbours", "background_job"))
+"""The rules that find a lack of capacity with a reason outside the service, such as more demand or a neighbour."""
 
 
 def with_change_reviews(context: CauseContext) -> CauseContext:
@@ -42,7 +44,7 @@ def with_change_reviews(context: CauseContext) -> CauseContext:
             onset=min(each.onset for each in context.candidates if each.service == service),
             now=telemetry.window.end.timestamp(),
             releases=reading.releases,
-            first_symptoms=reading.first_alerted,
+            first_symptoms=reading.alert_symptoms,
             deviations=tuple(each for each in reading.deviations if each.ongoing),
         )
         reviews += review_changes(telemetry, problem, reading.names)
@@ -76,4 +78,6 @@ def _needs_no_change(lead: Lead) -> bool:
     """Return whether a lead explains the problem without any change to the services."""
     if lead.fault == "unknown":
         return False
-    return lead.rule not in FOR_ALL_AGENTS or (lead.fault in _FAULTS_WITHOUT_CHANGE and not lead.defect)
+    if lead.rule in _RULES_WITHOUT_CHANGE or lead.rule.startswith(PREFIX):
+        return True
+    return lead.fault in _FAULTS_WITHOUT_CHANGE and not lead.defect

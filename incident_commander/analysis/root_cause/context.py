@@ -9,7 +9,7 @@ from ...domain.findings import FaultKind
 from ..anomalies.deviations import Deviation
 from ..changes.releases.judging import JudgedRelease
 from ..changes.review import Review
-from ..clues import Clue, Lead, Passing
+from ..clues import Clue, Lead, Transient
 from ..weights import prior_weights
 from .leads import Leads
 from .plugin_rules import weight_of
@@ -23,7 +23,7 @@ HOSTILE_FAULTS: frozenset[FaultKind] = frozenset(("attack_traffic", "credential_
 """The faults caused by an attacker. No dependency explains them, and they reach everything behind the service."""
 
 _CLEAR_FAULT_STRENGTH = 0.7
-"""The strength at which a fault stands out so much that weak signs elsewhere are taken for side effects or noise."""
+"""The `fault_strength` at which a candidate stands out so much that weak signs elsewhere are taken for noise."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -108,11 +108,11 @@ class CauseContext:
         """Return whether a service's resources or a lead show a fault there, rather than only symptoms."""
         return any(each.fault_strength for each in self.observed_at(service))
 
-    def passing_at(self, service: ServiceName) -> Passing | None:
+    def transient_at(self, service: ServiceName) -> Transient | None:
         """Return why a service's problem may end by itself. A fault that is no effect of load does not."""
         if self.walk.ends_at_own_fault(service):
             return None
-        return self.leads.passing_at(service, self.reading.graph)
+        return self.leads.transient_at(service, self.reading.graph)
 
     def routine_on(self, candidate: Candidate) -> str:
         """Return the earlier day on which a candidate's resource was used as much without an alert, or ""."""
@@ -122,7 +122,7 @@ class CauseContext:
 
     def defect_lead(self, candidate: Candidate) -> Lead | None:
         """Return the candidate's strongest lead that refers to a defect, or None."""
-        return next((lead for lead in self.leads.to(candidate.service, candidate.fault) if lead.defect), None)
+        return next((lead for lead in self.leads.all_for(candidate.service, candidate.fault) if lead.defect), None)
 
     def release_of(self, candidate: Candidate) -> JudgedRelease | None:
         """Return the suspected release that a candidate represents, or None."""

@@ -126,7 +126,7 @@ def judge_candidates(context: CauseContext) -> tuple[Suspect, ...]:
 
 def _judge(candidate: Candidate, context: CauseContext, priors: Weights) -> Suspect:
     clues = list(_clues_about(candidate, context))
-    # If several rules cite the same observation, it counts once, with the rule that gives it the most weight.
+    # If several rules cite the very same sentence, it counts once, with the rule that gives it the most weight.
     clues.sort(key=lambda each: abs(weight_of(each.rule, priors) * each.clue.strength))
     distinct = {each.clue.what: each for each in clues}.values()
     defect_lead = context.defect_lead(candidate)
@@ -143,7 +143,7 @@ def _clues_about(candidate: Candidate, context: CauseContext) -> Iterator[RuleCl
     for name, rule in CANDIDATE_RULES.items():
         yield from (RuleClue(name, clue) for clue in rule(candidate, context))
     cause = (candidate.service, candidate.fault)
-    strongest_of_each_rule = {lead.rule: lead for lead in reversed(context.leads.to(*cause))}
+    strongest_of_each_rule = {lead.rule: lead for lead in reversed(context.leads.all_for(*cause))}
     objections = [lead for lead in context.leads.objections if (lead.service, lead.fault) == cause]
     for lead in (*strongest_of_each_rule.values(), *objections):
         yield from (RuleClue(lead.rule, clue) for clue in lead.clues)
@@ -182,9 +182,9 @@ def _with_unlinked_behind(suspects: list[Suspect], weights: Weights) -> list[Sus
 def _transient_rows(suspects: Sequence[Suspect], context: CauseContext) -> Iterator[Row]:
     """Yield a "no cause" row for each suspect that may end by itself. Such a problem looks just like a lasting one."""
     for suspect in suspects:
-        if passing := context.passing_at(suspect.service):
+        if transient := context.transient_at(suspect.service):
             row = suspect.row
-            yield replace(row, service=None, fixed=row.fixed + passing.clue.strength)
+            yield replace(row, service=None, fixed=row.fixed + transient.clue.strength)
 
 
 def _current_impact(context: CauseContext, measured: Impact | None) -> float:

@@ -44,6 +44,7 @@ def explain(ranking: Ranking, confidence: Confidence, context: CauseContext) -> 
         also_changed=_changed_metrics(reading, ranking.first_failing),
         side_notes=_unsuspected_defects(reading, ranking),
     )
+    # Unless the alert is misleading, the title follows from the verdict and from the first hypothesis.
     return diagnosis.updated({"title": diagnosis_title(diagnosis)})
 
 

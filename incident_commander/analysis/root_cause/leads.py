@@ -8,7 +8,7 @@ from ...domain.plugins import PluginChoice
 from ...domain.telemetry import Observations
 from ..call_graph import CallGraph
 from ..changes.failed_rollouts import with_failed_rollouts
-from ..clues import Lead, Passing
+from ..clues import Lead, Transient
 from .plugin_rules import plugin_leads
 from .reading import IncidentReading, reading_of
 from .registry import FOR_ALL_AGENTS, LEAD_RULES, load_rules
@@ -24,34 +24,34 @@ class Leads:
     """
 
     leads: tuple[Lead, ...]
-    passing: tuple[Passing, ...]
+    transients: tuple[Transient, ...]
     objections: tuple[Lead, ...] = ()
 
-    def to(self, service: ServiceName, fault: FaultKind) -> tuple[Lead, ...]:
+    def all_for(self, service: ServiceName, fault: FaultKind) -> tuple[Lead, ...]:
         """Return the leads that suggest this kind of fault in this service, strongest first."""
         matching = (lead for lead in self.leads if lead.service == service and lead.fault == fault)
         return tuple(sorted(matching, key=lambda lead: -lead.support))
 
-    def at(self, service: ServiceName, fault: FaultKind) -> Lead | None:
+    def strongest_for(self, service: ServiceName, fault: FaultKind) -> Lead | None:
         """Return the strongest lead that suggests this kind of fault in this service, or None."""
-        return next(iter(self.to(service, fault)), None)
+        return next(iter(self.all_for(service, fault)), None)
 
-    def passing_at(self, service: ServiceName, graph: CallGraph) -> Passing | None:
+    def transient_at(self, service: ServiceName, graph: CallGraph) -> Transient | None:
         """Return the best reason to expect that a service's problem will end by itself.
 
         Reasons that were found for the service's callers and dependencies are also considered.
         """
         related = [
             each
-            for each in self.passing
+            for each in self.transients
             if service in (each.service, *graph.dependents(each.service), *graph.dependencies(each.service))
         ]
-        return max(related, key=lambda passing: passing.clue.strength, default=None)
+        return max(related, key=lambda each: each.clue.strength, default=None)
 
     @property
-    def passes(self) -> float:
+    def transient_probability(self) -> float:
         """The probability that the problem ends by itself."""
-        return max((passing.probability for passing in self.passing), default=0.0)
+        return max((each.probability for each in self.transients), default=0.0)
 
     @property
     def concern(self) -> float:
@@ -65,7 +65,7 @@ def suggest_leads(reading: IncidentReading, plugins: PluginChoice | None = None)
     from_plugins = plugin_leads(reading, plugins) if plugins else ()
     return Leads(
         leads=(*built_in.leads, *(lead for lead in from_plugins if lead.support > 0)),
-        passing=built_in.passing,
+        transients=built_in.transients,
         objections=tuple(lead for lead in from_plugins if lead.support < 0),
     )
 
@@ -78,15 +78,15 @@ def leads_in(telemetry: Observations) -> Leads:
 def _run_rules(reading: IncidentReading, *, shared_only: bool) -> Leads:
     load_rules()
     leads: list[Lead] = []
-    passing: list[Passing] = []
+    transients: list[Transient] = []
     for name in sorted(FOR_ALL_AGENTS if shared_only else LEAD_RULES):
         for result in LEAD_RULES[name](reading):
-            if isinstance(result, Passing):
-                passing.append(result)
+            if isinstance(result, Transient):
+                transients.append(result)
             else:
                 leads.append(replace(result, rule=name))
     supported = (lead for lead in leads if _is_supported(lead, reading))
-    return Leads(with_failed_rollouts(supported, reading.telemetry.changes), tuple(passing))
+    return Leads(with_failed_rollouts(supported, reading.telemetry.changes), tuple(transients))
 
 
 def _is_supported(lead: Lead, reading: IncidentReading) -> bool:

@@ -14,6 +14,8 @@ Link = Literal["known", "weak", "none"]
 
 The link is `known` if the cause is in an alerting service, or can reach one through calls or a defect. It is
 `weak` if no such path is known but the telemetry suggests one, for example because the alerting service is affected.
+
+This decides only the ranking. A known link may include an assumed call, so a verdict needs more: see `proof.py`.
 """
 
 

@@ -50,7 +50,7 @@ def step_for_observation(hypothesis: Hypothesis, context: CauseContext) -> str:
 def _missing_link(top: Hypothesis, confidence: Confidence, context: CauseContext) -> str:
     """Return what to check if a fault was observed, and only its link to the alert is not proven."""
     proof, alerted = confidence.proof, sorted(context.reading.alerted)
-    if not proof.is_observed or proof.is_linked or top.defect or not alerted:
+    if not proof.is_observed or proof.is_link_proven or top.defect or not alerted:
         return ""
     return f"Check whether {alerted[0]} depends on {top.service}, because no such dependency was observed."
 

@@ -70,7 +70,7 @@ def rank_causes(
     alerting: Mapping[ServiceName, datetime] | None = None,
     testimony: Sequence[Witness] = (),
 ) -> Ranking:
-    """Return only the ranked causes of a diagnosis. See `analyse`."""
+    """Return only the ranked causes of a diagnosis. It remains for released programs; new code calls `analyse`."""
     analysis = analyse(observations, alerting or {}, impact, adjustments=Adjustments(testimony=tuple(testimony)))
     return replace(
         analysis.ranking, guessed=analysis.ranking.top is not None and not analysis.confidence.proof.is_sufficient

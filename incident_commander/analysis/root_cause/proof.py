@@ -20,7 +20,7 @@ from .context import Candidate, CauseContext
 from .evidence import RuleClue, Suspect
 from .plugin_rules import PREFIX
 from .registry import LEAD_RULES
-from .requirements import is_missed
+from .requirements import callers_may_notice_outage
 from .resources import WAITING
 
 _OBSERVED_SIGNALS: frozenset[Signal] = frozenset(("metrics", "logs", "traces", "changes", "cluster", "account"))
@@ -47,27 +47,27 @@ class Proof:
 
     Attributes:
         is_observed: Whether an observation shows a fault in the component, which nothing unobserved could explain.
-        is_linked: Whether a separate observation links the component to an alert.
+        is_link_proven: Whether a separate observation links the component to an alert.
         is_refuted: Whether an observation rules the cause out.
         has_second_source: Whether two independent sources give the same reason.
     """
 
     is_observed: bool = False
-    is_linked: bool = False
+    is_link_proven: bool = False
     is_refuted: bool = False
     has_second_source: bool = False
 
     @property
     def is_sufficient(self) -> bool:
         """Whether the cause may be called likely. If not, it is only a lead."""
-        return self.is_observed and self.is_linked and not self.is_refuted
+        return self.is_observed and self.is_link_proven and not self.is_refuted
 
 
 def proof_of(suspect: Suspect, context: CauseContext) -> Proof:
     """Return the requirements that a suspect meets."""
     return Proof(
         is_observed=bool(_proving_clues(suspect, context)) and _shows_fault(suspect, context),
-        is_linked=_is_linked(suspect, context),
+        is_link_proven=_is_link_proven(suspect, context),
         is_refuted=any(each.rule in _REFUTING_RULES for each in suspect.clues),
         has_second_source=_has_second_source(suspect, context),
     )
@@ -91,7 +91,7 @@ def _shows_fault(suspect: Suspect, context: CauseContext) -> bool:
         return not release.is_doubtful
     if context.blamed_change(suspect.service) or suspect.service in context.requests.suspects():
         return True
-    if suspect.fault == "service_down" and not is_missed(suspect.service, context.reading):
+    if suspect.fault == "service_down" and not callers_may_notice_outage(suspect.service, context.reading):
         return False  # only its monitoring has lost contact with it
     if context.walk.ends_at(suspect.service) and not _is_only_higher_usage(suspect, context):
         return True
@@ -123,7 +123,7 @@ def _has_own_signs(suspect: Suspect, context: CauseContext) -> bool:
     """Return whether a lead rule, a used-up resource or the absence of any other explanation shows the fault."""
     candidate = suspect.candidate
     # If a stated fault were enough, the walk would have ended at it.
-    leads = [lead for lead in context.leads.to(candidate.service, candidate.fault) if lead.rule != "stated_fault"]
+    leads = [lead for lead in context.leads.all_for(candidate.service, candidate.fault) if lead.rule != "stated_fault"]
     if any(clue.signal != "alerts" for lead in leads for clue in lead.clues):
         return True
     is_only_stated = candidate.lead_strength > 0 and not leads and not candidate.resource_strength
@@ -147,7 +147,7 @@ def _is_deepest_symptom(service: ServiceName, context: CauseContext) -> bool:
 # A separate observation that links it to an alert
 
 
-def _is_linked(suspect: Suspect, context: CauseContext) -> bool:
+def _is_link_proven(suspect: Suspect, context: CauseContext) -> bool:
     """Return whether the component has an alert, or something that is affected by it was seen to depend on it."""
     service, reading = suspect.service, context.reading
     if not reading.alerts or service in reading.alerted:

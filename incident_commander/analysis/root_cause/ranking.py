@@ -58,6 +58,7 @@ class Ranking:
     Attributes:
         hypotheses: The causes in order of probability. The sum of their probabilities and `nothing` is 1.
         nothing: The probability that there is no current fault, or that the telemetry does not show it.
+        first_failing: The service of the top hypothesis.
         deviations: Every deviation that was examined.
         harm: How strongly customers are affected now, in [0, 1].
         reviews: The assessment of each change.

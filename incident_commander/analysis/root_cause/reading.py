@@ -48,9 +48,11 @@ _MIN_ABUSE_SCORE = 0.5
 
 @dataclass(frozen=True)
 class IncidentReading:
-    """The telemetry of an incident, and the time at which each service began to alert.
+    """The telemetry of an incident. All times that are returned as numbers are in seconds since the epoch.
 
-    All times that are returned as numbers are in seconds since the epoch.
+    Attributes:
+        alerting: The time at which each service began to alert. It is empty in the voters' readings, so use `alerted`
+            unless you need the times.
     """
 
     telemetry: Observations
@@ -174,7 +176,8 @@ class IncidentReading:
         crossed = [each for each in reversed(self.alerts) if each.fault == "unknown" and each.onset and each.is_beyond]
         return {each.alert.service: each for each in crossed if each.alert.service is not None}
 
-    # When the problem began
+    # When the problem began. Observations are judged against `period`. Rules compare the time of a single metric with
+    # `onset`, and split a series or a log into before and after at `since`. The first two properties are their inputs.
 
     @cached_property
     def signal_onset(self) -> float | None:
@@ -218,15 +221,15 @@ class IncidentReading:
         return Period(onset, first_alert, last_alert, now)
 
     @cached_property
-    def first_alerted(self) -> FirstSymptoms:
-        """When the symptoms behind the alerts began."""
+    def alert_symptoms(self) -> FirstSymptoms:
+        """The periods of the symptoms behind the alerts, with which the times of changes are compared."""
         spans = alert_spans((each.alert for each in self.alerts), self.telemetry)
         return FirstSymptoms(spans, callees=self.graph.callees)
 
     @cached_property
     def first_symptoms(self) -> FirstSymptoms:
-        """When the symptoms behind the alerts began, and when each service had errors of its own."""
-        return replace(self.first_alerted, errors=error_spans(self.telemetry.metrics))
+        """The same as `alert_symptoms`, with the periods in which each service had errors of its own."""
+        return replace(self.alert_symptoms, errors=error_spans(self.telemetry.metrics))
 
     # What is abnormal
 
@@ -320,7 +323,7 @@ class IncidentReading:
     @cached_property
     def releases(self) -> tuple[JudgedRelease, ...]:
         """The releases whose steps or instances are known, the likeliest cause first."""
-        return judge_releases(self.telemetry, self.graph, self.first_alerted)
+        return judge_releases(self.telemetry, self.graph, self.alert_symptoms)
 
     @cached_property
     def defects(self) -> tuple[DetectedDefect, ...]:

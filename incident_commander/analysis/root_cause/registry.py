@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from ...extensions.entry_points import built_in
-from ..clues import Clue, Lead, Passing
+from ..clues import Clue, Lead, Transient
 from .reading import IncidentReading
 
 if TYPE_CHECKING:
     from .context import Candidate, CauseContext
 
-LeadRule = Callable[[IncidentReading], Iterable[Lead | Passing]]
+LeadRule = Callable[[IncidentReading], Iterable[Lead | Transient]]
 CandidateRule = Callable[["Candidate", "CauseContext"], Iterable[Clue]]
 
 LEAD_RULES: dict[str, LeadRule] = {}

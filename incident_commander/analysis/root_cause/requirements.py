@@ -19,12 +19,12 @@ def has_evidence_for(fault: FaultKind, service: ServiceName, reading: IncidentRe
         *_strained_resources(service, reading),
         *_reported_changes(service, reading),
     }
-    if any(alert.fault == fault and alert.is_beyond is not False for alert in reading.alerts):
+    if _has_alert_about(fault, service, reading):
         signs.add("watched")
     # Callers retry when idle sessions have taken the connections, so more traffic then proves nothing.
     if "held" not in signs and _has_more_traffic(service, reading):
         signs.add("traffic")
-    if "unmonitored" not in signs and is_missed(service, reading):
+    if "unmonitored" not in signs and callers_may_notice_outage(service, reading):
         signs.add("missed")
     return has_requirements(fault, signs)
 
@@ -59,12 +59,20 @@ def _reported_changes(service: ServiceName, reading: IncidentReading) -> Iterato
             yield "deployment"
 
 
+def _has_alert_about(fault: FaultKind, service: ServiceName, reading: IncidentReading) -> bool:
+    """Return whether an alert reports this fault for the service or its machine, and may still be right."""
+    concerned = {service, None, *reading.components.machines_of(service)}
+    firing = (each for each in reading.alerts if each.fault == fault and each.is_beyond is not False)
+    # The alert about a backlog is for the queue, whereas the fault is in a consumer.
+    return any(each.alert.service in concerned or fault == "queue_backlog" for each in firing)
+
+
 def _has_more_traffic(service: ServiceName, reading: IncidentReading) -> bool:
     on_the_way = (service, *reading.graph.dependents(service))
     return any(traffic_factor(name, reading.deviations) > GROWN for name in on_the_way)
 
 
-def is_missed(service: ServiceName, reading: IncidentReading) -> bool:
+def callers_may_notice_outage(service: ServiceName, reading: IncidentReading) -> bool:
     """Return whether the callers of a service have problems, or whether no caller has metrics that could show any."""
     complaining = (each.source for each in reading.observations if each.kind != "unmonitored")
     failing = {*reading.symptomatic, *reading.alerted, *complaining}

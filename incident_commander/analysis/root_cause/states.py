@@ -16,12 +16,15 @@ from .reading import IncidentReading
 from .requirements import has_evidence_for
 
 CLEAR_STRENGTH = 0.6
-"""The strength at which a component's observations can make it a likely cause. A new error alone stays below it."""
+"""The strength of a `State` at which its observations can make a likely cause. A new error alone stays below it."""
 POSSIBLE_PATH_WEIGHT = 0.85
 """The weight of a path that needs a call that is plausible but not known, relative to a known path."""
 
-_MIN_MAIN_STRENGTH = 0.9 * CLEAR_STRENGTH
-"""The strength that a clear fault needs from one observation. Several weak ones do not add up to a clear fault."""
+_MIN_MAIN_STRENGTH = 0.54
+"""The strength that a clear fault needs from one observation, because several weak ones do not add up to one.
+
+It is just below the weight of the kind `exception`, the weakest kind of observation that can be a cause.
+"""
 _SECOND_OBSERVATION_WEIGHT = 0.25
 """The share of its strength that a second observation adds. It is small, because both may show the same thing."""
 _MIN_TRIGGER_STRENGTH = 0.25
@@ -107,6 +110,7 @@ def _state(
     # A surge of traffic is a circumstance, so it comes last.
     main, *others = sorted(observations, key=lambda each: (each.kind == "demand", -round(unexplained[each], 2)))
     second_strength = max((unexplained[each] for each in others), default=0.0)
+    # If a dependency explains the component's most prominent problem, a lesser one is unlikely to be the cause.
     explanation = explanations[max(observations, key=lambda each: each.strength)]
     unobserved = _unobserved_dependencies(name, reading)
 

@@ -102,7 +102,7 @@ def test_a_crowd_of_customers_that_came_within_two_minutes_leaves_again() -> Non
         values[BROKE - 8 : BROKE] *= np.linspace(1.0, factor, 8)
         values[BROKE:] *= factor
         sudden[number] = series(sudden[number].service, "request_rate", "per_second", values)
-    assert [passing.service for passing in leads_in(observe(sudden)).passing] == ["search"]
+    assert [passing.service for passing in leads_in(observe(sudden)).transients] == ["search"]
     assert rank_causes(observe(sudden)).nothing > 0.5
 
 

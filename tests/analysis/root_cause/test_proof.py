@@ -6,6 +6,8 @@ from datetime import timedelta
 import pytest
 
 from incident_commander.agents.diagnosis import diagnose
+from incident_commander.analysis.root_cause.reading import IncidentReading
+from incident_commander.analysis.root_cause.requirements import has_evidence_for
 from incident_commander.domain.telemetry import AlertSignal, Inference, LogRecord, Machine, Service, Topology
 
 from ..observations.test_walk import ALERTED, DISCOVERED, FAILING, STATED, found, logged, moved
@@ -95,6 +97,11 @@ def test_a_growing_backlog_shows_the_failing_worker_but_no_reason():
     telemetry = replace(FAILING, metrics=metrics, topology=Topology(services=services, calls=(("mailer", "jobs"),)))
     diagnosis = found(telemetry, "jobs")
     assert (diagnosis.cause, diagnosis.place.service) == (None, "mailer")
+
+
+def test_an_alert_on_one_service_is_no_sign_of_the_same_fault_in_another():
+    reading = IncidentReading(replace(FAILING, alerts=(AlertSignal("DiskAlmostFull", "mysql", ALERTED),)))
+    assert [name for name in ("proxy", "mysql") if has_evidence_for("disk_full", name, reading)] == ["mysql"]
 
 
 def test_a_rare_error_beside_a_frequent_one_is_not_the_reason():

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from incident_commander.analysis.call_graph import call_graph
-from incident_commander.analysis.clues import Passing
+from incident_commander.analysis.clues import Transient
 from incident_commander.analysis.root_cause.lead_rules.entry_points import edge_services, services_behind
 from incident_commander.analysis.root_cause.lead_rules.rises import rise_of
 from incident_commander.analysis.root_cause.lead_rules.traffic_surges import (
@@ -51,7 +51,7 @@ def passing(observations: Observations) -> dict[ServiceName, float]:
     return by_service(tuple(passing_crowd(IncidentReading(observations))))
 
 
-def by_service(several: tuple[Passing, ...]) -> dict[ServiceName, float]:
+def by_service(several: tuple[Transient, ...]) -> dict[ServiceName, float]:
     return {each.service: each.clue.strength for each in several}
 
 
@@ -129,7 +129,7 @@ def test_where_requests_come_in_is_seen_without_a_topology() -> None:
     graph = call_graph(blind)
     assert edge_services(blind, graph) == ("edge",)
     assert services_behind(ServiceName("edge"), blind, graph) == ("orders", "search")
-    assert [each.service for each in leads_in(blind).passing] == ["search"]
+    assert [each.service for each in leads_in(blind).transients] == ["search"]
 
 
 def test_without_anything_that_tells_who_calls_whom_nothing_is_an_edge() -> None:

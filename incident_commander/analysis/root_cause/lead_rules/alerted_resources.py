@@ -14,7 +14,7 @@ from ....domain.findings import FaultKind
 from ....domain.telemetry import MetricSeries
 from ....domain.texts.wording import metric_of
 from ...anomalies.shifts import Shift
-from ...clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead, Passing
+from ...clues import DECISIVE, STRONG, SUPPORTING, Clue, Lead, Transient
 from ...meaning.metric_kinds import meaning_of
 from ...observations import observation_kind
 from ...weights import says
@@ -42,7 +42,7 @@ _MAX_STALLED_RATE_FACTOR = 1 / 3
 
 
 @shared_lead_rule
-def alert_on_resource(reading: IncidentReading) -> Iterator[Lead | Passing]:
+def alert_on_resource(reading: IncidentReading) -> Iterator[Lead | Transient]:
     """Suggest the alerting resource, such as a disk, a certificate or a lock, as the cause.
 
     For an alert about a queue, the queue's consumers are suggested.
@@ -83,10 +83,10 @@ def _metrics_agree_with(alert: ReadAlert, service: ServiceName, reading: Inciden
     return all(FAULT_OF_RESOURCE.get(resource) != alert.fault for resource in measured)
 
 
-def _leads_from_alert(alert: ReadAlert, service: ServiceName, reading: IncidentReading) -> Iterator[Lead | Passing]:
+def _leads_from_alert(alert: ReadAlert, service: ServiceName, reading: IncidentReading) -> Iterator[Lead | Transient]:
     onset = alert.onset or alert.alert.fired_at.timestamp()
     if alert.fault == "service_down" and is_restarting_for_release(service, onset, reading.telemetry):
-        yield Passing(service, Clue("changes", f"{service} is restarting for a release.", _RESTART_LOG_ODDS))
+        yield Transient(service, Clue("changes", f"{service} is restarting for a release.", _RESTART_LOG_ODDS))
         return
     strength = SUPPORTING if alert.fault in _OFTEN_SIDE_EFFECTS else DECISIVE
     suspects = _responsible_for_backlog(service, reading) if alert.fault == "queue_backlog" else (service,)

@@ -11,7 +11,7 @@ from ....domain.telemetry import Change
 from ....domain.texts.wording import counted
 from ...anomalies.deviations import Deviation
 from ...changes.planned_work import ANNOUNCED, announcement
-from ...clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Passing
+from ...clues import DECISIVE, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Transient
 from ...logs.audit_trail import AuditLine, bare_names, strange_calls
 from ...meaning.errors import kind_of_error
 from ...meaning.observation_kinds import ACCESS_DENIED
@@ -31,7 +31,7 @@ _MAX_LISTED_OPERATIONS = 3
 
 
 @shared_lead_rule
-def stolen_credentials(reading: IncidentReading) -> Iterator[Lead | Passing]:
+def stolen_credentials(reading: IncidentReading) -> Iterator[Lead | Transient]:
     """Suggest a service whose credentials are being used by someone else.
 
     The signs are discounted if announced work, such as a credential rotation or a data export, explains them.
@@ -55,8 +55,8 @@ def _services_to_check(external_calls: Sequence[AuditLine], reading: IncidentRea
 
 def _check_credentials(
     service: ServiceName, external_calls: Sequence[AuditLine], reading: IncidentReading
-) -> Lead | Passing | None:
-    """Return a lead if a service's credentials seem stolen, or a `Passing` if a rotation explains the signs."""
+) -> Lead | Transient | None:
+    """Return a lead if a service's credentials seem stolen, or a `Transient` if a rotation explains the signs."""
     clues = list(_signs_of_misuse(service, external_calls, reading))
     onset = min((clue.at for clue in clues if clue.at is not None), default=None)
     if onset is None or not _is_more_than_extra_calls(service, clues, reading):
@@ -68,7 +68,7 @@ def _check_credentials(
         all_internal = f"no call by {service} came from an external address."
         if rotation := announcement(changes, "rotation", service, onset):
             what = f"Credentials were rotated shortly before ({quoted(rotation.summary)}), and {all_internal}"
-            return Passing(service, Clue("changes", what, ANNOUNCED))
+            return Transient(service, Clue("changes", what, ANNOUNCED))
         if work := _planned_scan_or_export(changes, onset):
             clues.append(Clue("changes", f"Work was planned ({quoted(work.summary)}), and {all_internal}", -DECISIVE))
 
@@ -89,7 +89,7 @@ def _planned_scan_or_export(changes: tuple[Change, ...], onset: float) -> Change
     return announcement(changes, "probing", None, onset) or announcement(changes, "bulk_read", None, onset)
 
 
-def _planned_exports(external_calls: Sequence[AuditLine], reading: IncidentReading) -> Iterator[Passing]:
+def _planned_exports(external_calls: Sequence[AuditLine], reading: IncidentReading) -> Iterator[Transient]:
     """Predict that a store's outgoing traffic will return to normal if an announced export explains it."""
     egress_by_store = {d.series.service: d for d in reading.harmful if d.meaning.kind == "egress"}
     read_externally = {call.where for call in external_calls}
@@ -98,7 +98,7 @@ def _planned_exports(external_calls: Sequence[AuditLine], reading: IncidentReadi
         if export and store not in read_externally:
             summary = quoted(export.summary)
             what = f"Work on {store} was planned ({summary}), and no external address is reading from it."
-            yield Passing(store, Clue("changes", what, ANNOUNCED))
+            yield Transient(store, Clue("changes", what, ANNOUNCED))
 
 
 def _signs_of_misuse(

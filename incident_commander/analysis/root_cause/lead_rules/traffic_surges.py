@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from ....domain.base import ServiceName
 from ....domain.telemetry import MetricSeries
 from ...anomalies.deviations import Deviation
-from ...clues import Clue, Passing
+from ...clues import Clue, Transient
 from ...meaning.lexicon import words_in
 from ...meaning.metric_kinds import meaning_of
 from ...words import multiple
@@ -57,7 +57,7 @@ _MIN_POOL_USAGE = 0.5
 
 
 @shared_lead_rule
-def passing_crowd(reading: IncidentReading) -> Iterator[Passing]:
+def passing_crowd(reading: IncidentReading) -> Iterator[Transient]:
     """Predict that a surge will end by itself if traffic rose suddenly for only one service behind an edge service."""
     if any(hostile_traffic(reading)):
         return
@@ -66,7 +66,7 @@ def passing_crowd(reading: IncidentReading) -> Iterator[Passing]:
 
 
 @shared_lead_rule
-def passing_job(reading: IncidentReading) -> Iterator[Passing]:
+def passing_job(reading: IncidentReading) -> Iterator[Transient]:
     """Predict that a full pool will recover by itself if an unknown client acquired the connections all at once.
 
     By Little's law (L = lambda W), the number of connections in use is determined by the request rate and the request
@@ -86,7 +86,7 @@ def passing_job(reading: IncidentReading) -> Iterator[Passing]:
                 f"Connections to {service} were used up within {rise.seconds / 60:.1f} min, but not by its callers. A "
                 "job probably holds them and will release them when it ends."
             )
-            yield Passing(service, Clue("metrics", what, log_odds))
+            yield Transient(service, Clue("metrics", what, log_odds))
 
 
 def suddenness(rise_seconds: float) -> float:
@@ -98,7 +98,7 @@ def suddenness(rise_seconds: float) -> float:
     return _LOG_ODDS_PER_STEP * math.log(speedup) / math.log(_RISE_TIME_STEP_FACTOR)
 
 
-def _crowds_behind(edge: ServiceName, reading: IncidentReading) -> Iterator[Passing]:
+def _crowds_behind(edge: ServiceName, reading: IncidentReading) -> Iterator[Transient]:
     backends = services_behind(edge, reading.telemetry, reading.graph)
     edge_rise = _traffic_rise(edge, reading)
     added_at_edge = edge_rise.added if edge_rise is not None else 0.0
@@ -114,7 +114,7 @@ def _crowds_behind(edge: ServiceName, reading: IncidentReading) -> Iterator[Pass
                 f"{rise.seconds / 60:.1f} min. They come from the usual sources, and such surges tend to end on "
                 "their own."
             )
-            yield Passing(service, Clue("metrics", what, log_odds))
+            yield Transient(service, Clue("metrics", what, log_odds))
 
 
 def _may_be_crowd(service: ServiceName, rise: Rise, added_at_edge: float, reading: IncidentReading) -> bool:

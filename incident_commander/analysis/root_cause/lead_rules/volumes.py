@@ -10,7 +10,7 @@ from ....domain.telemetry import LogRecord
 from ....domain.texts.wording import metric_of
 from ...anomalies.deviations import Deviation, clean
 from ...changes.planned_work import ANNOUNCED, announcement
-from ...clues import DECISIVE, REFUTING, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Passing
+from ...clues import DECISIVE, REFUTING, SLIGHT, STRONG, SUPPORTING, Clue, Lead, Transient
 from ...forecast.limits import time_to_limit
 from ...meaning.errors import kind_of_error
 from ...meaning.observation_kinds import DISK_FILLS
@@ -50,7 +50,7 @@ def filling_volume(reading: IncidentReading) -> Iterator[Lead]:
 
 
 @shared_lead_rule
-def slow_volume(reading: IncidentReading) -> Iterator[Lead | Passing]:
+def slow_volume(reading: IncidentReading) -> Iterator[Lead | Transient]:
     """Suggest a volume that became slow without being full.
 
     If planned work explains it, predict that the problem will end by itself.
@@ -61,7 +61,7 @@ def slow_volume(reading: IncidentReading) -> Iterator[Lead | Passing]:
         service = slowdown.series.service
         if work := announcement(reading.telemetry.changes, "volume_work", service, slowdown.onset):
             what = f"Planned work on {service} ({quoted(work.summary)}) slows its volume until the work ends."
-            yield Passing(service, Clue("changes", what, ANNOUNCED))
+            yield Transient(service, Clue("changes", what, ANNOUNCED))
         elif not _is_running_out_of_space(service, reading):
             yield _slow_volume_lead(slowdown, reading)
 

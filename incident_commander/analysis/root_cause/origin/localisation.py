@@ -45,7 +45,7 @@ _MIN_BLAME = 1e-3
 
 
 @dataclass(frozen=True, slots=True)
-class Suspect:
+class BlamedNode:
     """A service that may have caused the problem.
 
     Attributes:
@@ -67,7 +67,7 @@ class Localisation:
     """
 
     chance: float
-    suspects: tuple[Suspect, ...]
+    suspects: tuple[BlamedNode, ...]
 
 
 def localise(calls: Calls, target: str, alerted: CallMetrics) -> Localisation:
@@ -95,7 +95,7 @@ def localise(calls: Calls, target: str, alerted: CallMetrics) -> Localisation:
 
     probabilities = _cause_probabilities(blame_of(calls, target, alerted.nodes, excess))
     suspects = (
-        Suspect(node, probability, _evidence(node, calls, target, alerted, excess))
+        BlamedNode(node, probability, _evidence(node, calls, target, alerted, excess))
         for node, probability in probabilities.items()
     )
     return Localisation(chance, tuple(suspects))

@@ -9,7 +9,7 @@ from ....domain.telemetry import MetricSeries
 from ...call_graph import CallGraph
 from ...clues import Clue
 from .excess_errors import CallMetrics, Harm
-from .localisation import Localisation, Suspect, localise
+from .localisation import BlamedNode, Localisation, localise
 from .metric_tables import error_table, latency_table, time_grid
 
 _RULED_OUT_BLAME_SHARE = 0.08
@@ -80,7 +80,7 @@ def _clues(
     measured = sorted({alerting, *graph.dependencies(alerting)}.intersection(table.nodes))
     clues = {}
     for service in measured:
-        suspect = suspects.get(service) or Suspect(service, probability=0.0, evidence=())
+        suspect = suspects.get(service) or BlamedNode(service, probability=0.0, evidence=())
         strength = _clue_strength(suspect.probability, len(measured))
         if strength > 0:
             what = " ".join(suspect.evidence)

@@ -25,7 +25,7 @@ _SYMPTOMS = _MEASURED_SYMPTOMS | {"idle", "held", "error", "new_message"}
 
 _MIN_LEAD_STRENGTH = 0.25
 """The strength at which an observation is worth following up. Weaker ones are late, brief or routine."""
-_MIN_SPECIFIC_WEIGHT = 0.4
+_MIN_STATED_FAULT_WEIGHT = 0.4
 """The weight at which a kind of observation says what is wrong. The kinds below it are plain symptoms."""
 _EFFECT_DISCOUNT = 0.6
 """The factor for an observation that may be an effect, as evidence for a kind of fault."""
@@ -34,12 +34,10 @@ _DEFECT_DISCOUNT = 0.3
 _CONCERN_SHARE = 0.8
 """How much of its strength a stated fault counts as a concern, even while customers notice nothing."""
 _DETAIL_STRENGTH = 0.025
-"""The strength of a further observation. It is cited for the reader, and has been counted with the main one."""
+"""The strength of a further observation. It is tiny, because it only has to be cited for the reader."""
 _MAX_DETAILS = 2
 _CONVINCING_STRENGTH = 0.7
 """The strength at which an observation about a dependency counts in full against its callers."""
-_SPECIFIC_LEAD_STRENGTH = 1.6
-"""The strength against a bare symptom if there is a specific lead. It outweighs the symptom and the alert together."""
 _MIN_LARGE_RESOURCE_STRENGTH = 0.5
 """The strength at which a rise in the use of a resource is large. A clear rise without a known limit reaches it."""
 _MAX_ONSET_DIFFERENCE_SECONDS = 120.0
@@ -65,22 +63,24 @@ def stated_fault(reading: IncidentReading) -> Iterator[Lead]:
 
 @rule
 def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    """Support a cause in a component whose observations no dependency explains."""
+    """Support a cause as far as no dependency explains the component's observations, even if they are not clear."""
     service = candidate.service
     strength = context.walk.strengths.get(service, 0.0)
     if strength < SLIGHT or context.defect_lead(candidate):
         return
     main, *others = context.walk.states[service].observations
-    discount = overlap_discount(service, context)
+    new_share = uncounted_share(service, context)
     if all(map(_is_symptom, (main, *others))):
-        discount *= 1.0 - context.explained[candidate].share
-    if any(lead.rule == "stated_fault" for lead in context.leads.to(service, candidate.fault)):
+        new_share *= 1.0 - context.explained[candidate].share
+    if any(lead.rule == "stated_fault" for lead in context.leads.all_for(service, candidate.fault)):
         # The lead has quoted the observation already.
         what = f"No fault that was seen in a dependency explains this: {main.claim}."
-        yield Clue(main.signal, what, strength * discount, main.since, main.is_hint)
+        yield Clue(main.signal, what, strength * new_share, main.since, main.is_hint)
     else:
-        yield _clue_of(main, strength * discount)
-    yield from (_clue_of(each, _DETAIL_STRENGTH * discount) for each in others[:_MAX_DETAILS] if each.strength > SLIGHT)
+        yield _clue_of(main, strength * new_share)
+    yield from (
+        _clue_of(each, _DETAIL_STRENGTH * new_share) for each in others[:_MAX_DETAILS] if each.strength > SLIGHT
+    )
 
 
 @rule
@@ -90,26 +90,30 @@ def waits_for_dependency(candidate: Candidate, context: CauseContext) -> Iterato
     if dependency is None or context.defect_lead(candidate) or context.release_of(candidate):
         return
     # The rule `explained_by_dependency` has counted a part of this.
-    uncounted_share = max(0.0, share - context.explained[candidate].share)
+    remaining_share = max(0.0, share - context.explained[candidate].share)
     strongest = max(each.strength for each in context.walk.states[dependency].observations)
-    strength = uncounted_share * min(1.0, strongest / _CONVINCING_STRENGTH) * overlap_discount(dependency, context)
+    strength = remaining_share * min(1.0, strongest / _CONVINCING_STRENGTH) * uncounted_share(dependency, context)
     yield Clue("topology", f"The problem in {candidate.service} may be an effect of the one in {dependency}.", strength)
 
 
 @rule
 def clearer_fault(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
-    """Doubt a cause without a clear fault, if another component has one, or at least a large change of its own."""
-    service = candidate.service
-    if context.walk.ends_at(service) or context.defect_lead(candidate) or context.blamed_change(service):
-        return
-    if ends := context.walk.ends:
+    """Doubt a cause without a clear fault, if the walk from the alerts ends at another component."""
+    if (ends := context.walk.ends) and not _has_clear_fault(candidate, context):
         yield Clue("topology", f"A clearer fault explains the alert: {ends[0].main.claim}.")
+
+
+@rule
+def more_specific_lead(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
+    """Doubt a service that only shows symptoms, if no fault is clear but another component has a change of its own."""
+    service = candidate.service
+    if context.walk.ends or _has_clear_fault(candidate, context):
         return
     changes = _own_changes(context)
     has_own_evidence = service in changes or candidate.lead_strength or service in context.requests.suspects()
     if changes and not has_own_evidence:
         strongest = next(iter(changes.values()))
-        yield Clue("topology", f"There is a more specific lead: {strongest}.", _SPECIFIC_LEAD_STRENGTH)
+        yield Clue("topology", f"There is a more specific lead: {strongest}.")
 
 
 @rule
@@ -139,15 +143,24 @@ def last_words(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
 
 
 def _fault_stated_by(observation: Observation, reading: IncidentReading) -> FaultKind | None:
-    """Return the kind of fault that an observation states, `unknown` if its fault has no kind, or None."""
+    """Return the kind of fault that an observation states, or None if it states none.
+
+    The result is `unknown` if it gives a reason that fits no kind of fault, such as a read-only database. The title of
+    the diagnosis then states the reason. Elsewhere, `unknown` also stands for a service that only has symptoms.
+    """
     kind = observation_kind(observation.kind)
-    if observation.is_vague or observation.strength < _MIN_LEAD_STRENGTH or kind.weight < _MIN_SPECIFIC_WEIGHT:
+    if observation.is_vague or observation.strength < _MIN_LEAD_STRENGTH or kind.weight < _MIN_STATED_FAULT_WEIGHT:
         return None
     for fault in kind.faults:
         if has_evidence_for(fault, observation.about, reading):
             return fault
-    # A component that seems to be down, although nobody misses it, has no fault.
+    # An effect without a kind of fault is only a symptom. So is an outage that no caller notices.
     return None if observation.is_effect or observation.kind == "down" else "unknown"
+
+
+def _has_clear_fault(candidate: Candidate, context: CauseContext) -> bool:
+    service = candidate.service
+    return context.walk.ends_at(service) or bool(context.defect_lead(candidate) or context.blamed_change(service))
 
 
 def _own_changes(context: CauseContext) -> dict[ServiceName, str]:
@@ -164,7 +177,7 @@ def _own_changes(context: CauseContext) -> dict[ServiceName, str]:
     return changes
 
 
-def overlap_discount(service: ServiceName, context: CauseContext) -> float:
+def uncounted_share(service: ServiceName, context: CauseContext) -> float:
     """Return how much a service's observations add to what more exact methods show, in [0, 1].
 
     The state of a cluster or an AWS account can prove a defect, and the search for the origin of latency and errors

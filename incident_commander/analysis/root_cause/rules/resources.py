@@ -112,7 +112,7 @@ def requests_pile_up(candidate: Candidate, context: CauseContext) -> Iterator[Cl
 @rule
 def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Doubt a cause if a clear lead gives another kind of fault for the same service."""
-    own_lead = context.defect_lead(candidate) or context.leads.at(candidate.service, candidate.fault)
+    own_lead = context.defect_lead(candidate) or context.leads.strongest_for(candidate.service, candidate.fault)
     best = max(_leads_with_reason(candidate, own_lead, context), key=_precedence, default=None)
     if best is None or best.strength <= _CLEAR_LEAD_STRENGTH or (best.fault == candidate.fault and not best.defect):
         return
@@ -124,8 +124,8 @@ def other_kind(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
 @rule
 def ends_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Doubt a cause if the problem is of a kind that passes, such as a short burst of traffic."""
-    if passing := context.passing_at(candidate.service):
-        yield Clue(passing.clue.signal, passing.clue.what, -math.log(1.0 - passing.probability))
+    if transient := context.transient_at(candidate.service):
+        yield Clue(transient.clue.signal, transient.clue.what, -math.log(1.0 - transient.probability))
 
 
 def _leads_with_reason(candidate: Candidate, own_lead: Lead | None, context: CauseContext) -> list[Lead]:

@@ -11,7 +11,7 @@ from ..dependencies import stores_behind
 from ..links import affected_by
 from ..reading import IncidentReading
 from ..registry import rule
-from .observations import overlap_discount
+from .observations import uncounted_share
 
 MAX_LISTED_SERVICES = 4
 """The number of services that a sentence lists."""
@@ -93,7 +93,7 @@ def origin_of_excess(candidate: Candidate, context: CauseContext) -> Iterator[Cl
     strength = clue.strength * share_not_queued([candidate.service], context)
     share, dependency = context.walk.waits_for(candidate.service)
     if dependency is not None:  # an observation can show that the problem lies deeper than the metrics reach
-        strength *= 1.0 - share * overlap_discount(dependency, context)
+        strength *= 1.0 - share * uncounted_share(dependency, context)
     yield replace(clue, strength=strength)
 
 

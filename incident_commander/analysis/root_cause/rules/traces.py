@@ -24,7 +24,7 @@ def added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]
     if share < _MIN_SUSPECT_LATENCY_SHARE or not requests.slower:
         return
     slowdown = requests.slower + _STALL_BONUS * requests.stalled
-    strength = share * slowdown * _overlap_discount(service, context) * share_not_queued([service], context)
+    strength = share * slowdown * _uncounted_share(service, context) * share_not_queued([service], context)
     yield Clue("traces", f"{share:.0%} of the added latency comes from {service} or the network path to it.", strength)
 
 
@@ -32,13 +32,13 @@ def added_latency(candidate: Candidate, context: CauseContext) -> Iterator[Clue]
 def changed_path(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Support a cause in a service where requests have begun to skip a step."""
     if diversion := context.requests.diverted.get(candidate.service):
-        strength = diversion.strength * _overlap_discount(candidate.service, context)
+        strength = diversion.strength * _uncounted_share(candidate.service, context)
         if any(gap.signal == diversion.signal for gap in context.reading.telemetry.gaps):
             strength *= _PARTIAL_DATA_DISCOUNT
         yield Clue(diversion.signal, diversion.sentence, strength)
 
 
-def _overlap_discount(service: ServiceName, context: CauseContext) -> float:
+def _uncounted_share(service: ServiceName, context: CauseContext) -> float:
     """Return the factor for evidence from traces. It is low if an exhausted resource makes requests slow anyway."""
     resource_strength = max(each.resource_strength for each in context.candidates if each.service == service)
     return max(SLIGHT, 1.0 - resource_strength)
