@@ -27,6 +27,8 @@ _FILE_ACCESS = re.compile(r"(?i:errno 13|eacces|\(13[:)]|\b(?:open|mkdir|rename|
 _REDIS_REPLICA_ERROR = "write against a read only"
 _PUBLIC_HOST = re.compile(r"\b((?:[a-z0-9-]+\.)+(?:com|io|net|org|dev|cloud|co|app|ai))(?!\.?[\w@-])")
 _CALLED_HOST = re.compile(r"(?:(?:\bto|host=?|tcp) ?['\"]?|://)((?:[a-z][a-z0-9-]*\.)+[a-z]{2,})(?=['\",]* port|:\d|/)")
+_INCOMING_REQUEST = re.compile(r""", (?:server: [\w.-]+|(?:host|referrer): "[^"]*")""")
+"""Matches the fields in which a proxy names the site that it was serving, rather than the host that it called."""
 _FIRST_PART_OF_HOST = re.compile(r"(?<![\w./-])([a-z][\w-]{3,})\.[a-z][\w.-]*:\d")
 _PORT_OF_IP_ADDRESS = re.compile(r"\d\.\d+(:\d{2,5})\b")
 _WORD_SEPARATOR = re.compile(r"[^\w-]+|_")
@@ -125,6 +127,11 @@ class Components:
         if self.are_calls_known(name):
             return frozenset()
         return self._plausible_callees(name) - self.callees(name) - {name}
+
+    def may_forward_to(self, name: ServiceName) -> frozenset[ServiceName]:
+        """Return the possible backends of a proxy or a probed site. Unlike an application, it must have a backend."""
+        is_front = self.kind_of(name) == "edge" or ("." in name and not self.callees(name))
+        return self.may_call(name) if is_front else frozenset()
 
     def _plausible_callees(self, name: ServiceName) -> frozenset[ServiceName]:
         kind = self.kind_of(name)
@@ -273,7 +280,8 @@ class Components:
 
     def external_host(self, text: str) -> str:
         """Return a host that a text names and that is no known component, or an empty string."""
-        match = _PUBLIC_HOST.search(text.lower()) or _CALLED_HOST.search(text.lower())
+        text = _INCOMING_REQUEST.sub(" ", text.lower())
+        match = _PUBLIC_HOST.search(text) or _CALLED_HOST.search(text)
         if match is None or self._is_known_host(match[1]):
             return ""
         return match[1]

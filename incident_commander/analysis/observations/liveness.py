@@ -1,5 +1,7 @@
 """Finds the components that were still running when the first alert fired."""
 
+from collections.abc import Set
+
 from ...domain.base import ServiceName
 from ...domain.telemetry import MetricSeries, Observations
 from ..meaning.observation_kinds import STOPPED
@@ -17,6 +19,8 @@ MIN_SUCCESSFUL_PROBES = 3
 
 _ANSWERS_FROM_SERVER = frozenset(("monitoring_denied", "connections_full"))
 """The kinds of refusal that only a running server can send."""
+_PROBE_METRICS = frozenset(("probe_success_ratio", "probe_success"))
+"""The standard name of a probe's result, and the blackbox exporter's own name, which recorded incidents may use."""
 _FAILED_PROBES = frozenset(("timed_out", "failing"))
 
 
@@ -27,7 +31,7 @@ def running_components(observations: ObservationIndex, telemetry: Observations, 
 
 def probe_succeeds(name: ServiceName, telemetry: Observations, since: float) -> bool:
     """Return whether a component is probed, and all its probes have kept succeeding since it seemed to stop."""
-    probes = _series_named("probe_success_ratio", name, telemetry)
+    probes = _series_named(_PROBE_METRICS, name, telemetry)
     return bool(probes) and all(_never_failed(probe, since + SHUTDOWN_SECONDS) for probe in probes)
 
 
@@ -45,11 +49,11 @@ def _is_running(name: ServiceName, observations: ObservationIndex, telemetry: Ob
 
     if observations.kinds_self_reported(name) & _FAILED_PROBES:
         return False
-    probes = _series_named("probe_success_ratio", name, telemetry)
+    probes = _series_named(_PROBE_METRICS, name, telemetry)
     if stop_times:
         return any(_still_succeeds(probe, start) for probe in probes)
     # It is monitored, and the monitoring did not notice a stop.
-    return bool(probes or _series_named("instances", name, telemetry))
+    return bool(probes or _series_named({"instances"}, name, telemetry))
 
 
 def _count_log_lines(service: ServiceName, telemetry: Observations, start: float, end: float) -> int:
@@ -57,9 +61,9 @@ def _count_log_lines(service: ServiceName, telemetry: Observations, start: float
     return sum(1 for at in times if start <= at <= end)
 
 
-def _series_named(metric: str, service: ServiceName, telemetry: Observations) -> list[MetricSeries]:
+def _series_named(metrics: Set[str], service: ServiceName, telemetry: Observations) -> list[MetricSeries]:
     all_series = (*telemetry.metrics, *telemetry.discovered)
-    return [series for series in all_series if series.metric == metric and series.service == service]
+    return [series for series in all_series if series.metric in metrics and series.service == service]
 
 
 def _never_failed(probe: MetricSeries, start: float) -> bool:

@@ -14,7 +14,7 @@ from ..meaning.metric_kinds import meaning_of
 from ..meaning.observation_kinds import EXHAUSTED, SIDE_EFFECTS, STOPPED, observation_kind
 from .components import Components
 from .liveness import running_components
-from .logs.error_reports import MIN_SEVERE_WEIGHT
+from .logs.error_reports import FULL_SIZE_LINES, MIN_SEVERE_WEIGHT
 from .observation import MIN_SIGNIFICANT_STRENGTH, Observation, ObservationIndex
 from .period import Period
 
@@ -28,6 +28,8 @@ MIN_EXIT_REASON_SIZE = 0.9
 """The size of the reason that a process gives as it exits. It cannot repeat the line, so one counts nearly in full."""
 MIN_ERROR_SHARE = 0.05
 """An error is rare below this share of a service's most frequent one. A failed request may log several lines."""
+BYSTANDER_FACTOR = 0.7
+"""Scales the size of an error that probably affects few requests, so that even a plain exception ranks higher."""
 MAX_SECONDS_TO_FOLLOW = 30.0
 """Errors follow from an earlier one if they begin this soon after it. A longer time admits more coincidences."""
 INFERRED_HANG_FACTOR = 0.8
@@ -40,12 +42,18 @@ class Context:
 
     Attributes:
         running: The components that show signs of life.
+        alerting: The services that have an alert.
+        affected: Those services, and everything that they depend on.
+        with_logs: The services whose logs were read.
         timed: The components whose latency is measured.
     """
 
     observations: ObservationIndex
     components: Components
     running: Set[ServiceName]
+    alerting: Set[ServiceName]
+    affected: Set[ServiceName]
+    with_logs: Set[ServiceName]
     timed: Set[ServiceName]
 
 
@@ -57,8 +65,16 @@ def reconcile(
 ) -> list[Observation]:
     """Return the observations after their correction, without those that the others explain away."""
     index = ObservationIndex(observations)
-    timed = {each.service for each in telemetry.metrics if meaning_of(each.metric, each.unit).kind == "latency"}
-    context = Context(index, components, running=running_components(index, telemetry, period), timed=timed)
+    alerting = {alert.service for alert in telemetry.alerts if alert.service}
+    context = Context(
+        observations=index,
+        components=components,
+        running=running_components(index, telemetry, period),
+        alerting=alerting,
+        affected=alerting.union(*map(components.graph.dependencies, alerting)),
+        with_logs={record.service for record in telemetry.logs},
+        timed={each.service for each in telemetry.metrics if meaning_of(each.metric, each.unit).kind == "latency"},
+    )
     corrected = [_apply_rules(each, context) for each in observations]
     return [each for each in corrected if each is not None]
 
@@ -93,7 +109,7 @@ def _exhausted_without_impact(observation: Observation, context: Context) -> Obs
     """
     if observation.kind not in EXHAUSTED or observation.signal != "metrics":
         return observation
-    users = _users_of(observation.about, context.components)
+    users = _users_of(observation.about, context)
     for other in context.observations.all:
         is_same_gauge = other.kind == observation.kind and other.signal == "metrics"
         is_specific = other.kind != "error" and other.strength >= MIN_SIGNIFICANT_STRENGTH
@@ -119,9 +135,14 @@ def _pool_held_by_caller(observation: Observation, context: Context) -> Observat
     return observation
 
 
-def _users_of(component: ServiceName, components: Components) -> set[ServiceName]:
-    """Return a component, the called services that run on it, and everything that depends on one of these."""
-    hosted = [name for name in components.graph.callers if component in components.machines_of(name)]
+def _users_of(component: ServiceName, context: Context) -> set[ServiceName]:
+    """Return a component, the services that run on it, and everything that depends on one of these."""
+    components = context.components
+    hosted = [
+        name
+        for name in {*components.graph.callers, *context.observations.subjects}
+        if component in components.machines_of(name)
+    ]
     users = {component, *hosted}
     for name in (component, *hosted):
         users.update(components.graph.dependents(name))
@@ -149,14 +170,46 @@ def _rare_beside_other_errors(observation: Observation, context: Context) -> Obs
     is never routine, such as a crash or a full disk, still counts.
     """
     kind = observation_kind(observation.kind)
-    if not observation.line_count or observation.is_vague or kind.is_event or kind.weight >= MIN_SEVERE_WEIGHT:
+    is_never_routine = kind.is_event or (kind.weight >= MIN_SEVERE_WEIGHT and kind.about == "self")
+    if not observation.line_count or observation.is_vague or is_never_routine:
         return observation
     for other in context.observations.all:
         is_other_error = other.source == observation.source and other.kind not in ("new_message", "changed")
         is_far_more_frequent = observation.line_count < MIN_ERROR_SHARE * other.line_count
         if is_other_error and is_far_more_frequent and not _sets_off(observation, other):
-            return replace(observation, is_vague=True)
+            return _as_hint(observation)
     return observation
+
+
+def _unnoticed_by_callers(observation: Observation, context: Context) -> Observation:
+    """An error is only a hint if the affected callers do not mention it, and their logs point elsewhere.
+
+    For example, a database rejects a reporting tool's password while the application fails with a new exception.
+    """
+    name = observation.about
+    if observation.signal != "logs" or observation.is_effect or name in context.alerting:
+        return observation
+    components = context.components
+    callers = {each for each in context.affected if name in components.callees(each) | components.may_call(each)}
+    reports = [each for each in context.observations.all if each.source in callers]
+    if not callers or any(each.about == name or each.kind == observation.kind for each in reports):
+        return observation
+    fails_otherwise = any(_is_own_stated_error(each) for each in reports)
+    # A client whose login is rejected cannot do anything, so it would say so in its log.
+    known_callers = callers & components.graph.callers.get(name, frozenset())
+    is_other_clients_login = (
+        observation.kind == "bad_login" and bool(known_callers) and known_callers <= context.with_logs
+    )
+    return _as_hint(observation) if fails_otherwise or is_other_clients_login else observation
+
+
+def _is_own_stated_error(observation: Observation) -> bool:
+    is_own = observation.about == observation.source and not observation.is_effect and not observation.is_hint
+    return is_own and observation.line_count >= FULL_SIZE_LINES
+
+
+def _as_hint(observation: Observation) -> Observation:
+    return replace(observation, is_vague=True, size=BYSTANDER_FACTOR * observation.size)
 
 
 def _sets_off(reason: Observation, other: Observation) -> bool:
@@ -243,14 +296,16 @@ def _idle_without_demand(observation: Observation, context: Context) -> Observat
 def _blocked_network_path(observation: Observation, context: Context) -> Observation:
     """If callers cannot connect to a component that runs and shows no fault, the path to it is blocked.
 
-    For example, a firewall rule drops the packets to a healthy database.
+    For example, a firewall rule drops the packets to a healthy database. A refusal only hints at that, because the
+    caller may use the wrong port.
     """
-    if observation.kind not in ("refused", "timed_out") or not _is_call_to_running_component(observation, context):
+    is_failed_connection = observation.kind in ("refused", "timed_out") and observation.is_placed
+    if not is_failed_connection or not _is_call_to_running_component(observation, context):
         return observation
     # A surge of traffic could make it time out by itself.
     harmless = SIDE_EFFECTS - {"demand"}
     if context.observations.kinds_from(observation.about) <= harmless:
-        return replace(observation, kind="unreachable")
+        return replace(observation, kind="unreachable", is_vague=observation.is_vague or observation.kind == "refused")
     return observation
 
 
@@ -263,7 +318,7 @@ def _refused_while_running(observation: Observation, context: Context) -> Observ
 
 
 def _is_call_to_running_component(observation: Observation, context: Context) -> bool:
-    return observation.is_placed and observation.about != observation.source and observation.about in context.running
+    return observation.about != observation.source and observation.about in context.running
 
 
 RULES: tuple[Rule, ...] = (
@@ -272,6 +327,7 @@ RULES: tuple[Rule, ...] = (
     _pool_held_by_caller,
     _reason_for_exit,
     _rare_beside_other_errors,
+    _unnoticed_by_callers,
     _wrong_health_check,
     _demand_from_retries,
     _slow_monitoring,

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from ...domain.base import ServiceName
+from ...domain.discovery.draft import Address
 from ..call_graph import reached_from
 from ..observations import Observation
 from .reading import IncidentReading
@@ -66,8 +67,14 @@ def stores_behind(cache: ServiceName, reading: IncidentReading) -> frozenset[Ser
 
 
 def _instances(reading: IncidentReading) -> Iterator[_Edge]:
-    """A service depends on its numbered instances. For example, the logs of `shop2` are those of a part of `shop`."""
+    """A service depends on its numbered instances. For example, the logs of `shop2` are those of a part of `shop`.
+
+    An alert for an exporter's address, such as `db1:9100`, is about its host.
+    """
     for name in reading.names:
+        host = ServiceName(Address.of(name).host)
+        if ":" in name and (host in reading.names or host in reading.components.machines):
+            yield name, host
         service = ServiceName(name.rstrip("0123456789-_"))
         if service != name and service in reading.names:
             yield service, name

@@ -9,6 +9,7 @@ from ..meaning.observation_kinds import observation_kind
 from .confidence import LIKELY, Confidence
 from .context import CauseContext
 from .main_observation import state_behind
+from .proof import WAITING_FAULTS
 from .ranking import Ranking
 from .reading import IncidentReading
 from .states import CLEAR_STRENGTH
@@ -28,7 +29,7 @@ def next_steps(ranking: Ranking, confidence: Confidence, context: CauseContext) 
     is_cause_known = confidence.verdict != "inconclusive"
     sentences = (
         next((alert.finding for alert in telemetry.alerts if alert.finding), ""),
-        _missing_link(top, confidence, context) if top and ranking.link != "none" else "",
+        _missing_proof(top, confidence, context) if top and ranking.link != "none" else "",
         _main_step(ranking, confidence, context),
         revert_step(top, telemetry) if top and is_cause_known else "",
         _second_fault(top, context) if top else "",
@@ -47,12 +48,17 @@ def step_for_observation(hypothesis: Hypothesis, context: CauseContext) -> str:
     return observation_kind(state.main.kind).step.replace("SERVICE", hypothesis.service)
 
 
-def _missing_link(top: Hypothesis, confidence: Confidence, context: CauseContext) -> str:
-    """Return what to check if a fault was observed, and only its link to the alert is not proven."""
-    proof, alerted = confidence.proof, sorted(context.reading.alerted)
-    if not proof.is_observed or proof.is_link_proven or top.defect or not alerted:
+def _missing_proof(top: Hypothesis, confidence: Confidence, context: CauseContext) -> str:
+    """Return what to check if a fault was found, but unknown dependencies keep it from being the cause."""
+    proof, reading = confidence.proof, context.reading
+    if top.defect or not reading.alerted or confidence.false_alarm:
         return ""
-    return f"Check whether {alerted[0]} depends on {top.service}, because no such dependency was observed."
+    if proof.is_observed and not proof.is_link_proven:
+        return f"Check whether {min(reading.alerted)} depends on {top.service}, because that was not observed."
+    may_be_waiting = top.fault in WAITING_FAULTS - {"unknown", "service_down"} and not proof.is_observed
+    if may_be_waiting and not reading.components.are_calls_known(top.service):
+        return f"{top.service} may be waiting for an unknown dependency, so list its calls in the topology file."
+    return ""
 
 
 def _main_step(ranking: Ranking, confidence: Confidence, context: CauseContext) -> str:
@@ -96,7 +102,7 @@ def _step_for_open_question(top: Hypothesis, ranking: Ranking, confidence: Confi
         return ""
     check_logs = f"Check the logs of {top.service} and its requests to external systems."
     if reading.has_resource_metrics(top.service):
-        return f"{check_logs} Its measured resources and its reported changes do not explain the problem."
+        return f"{check_logs} Its measured resources do not explain the problem."
     return f"{check_logs} There are no metrics of its CPU, memory or other resources, so check those too."
 
 

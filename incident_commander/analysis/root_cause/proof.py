@@ -29,7 +29,7 @@ _REASON_RULES = frozenset(("exhausted_resource", "near_its_limit", "suspicious_c
 """The candidate rules whose clues say why a service fails. So do all lead rules. The others only say where."""
 _REFUTING_RULES = frozenset(("still_answers", "usual_at_this_time"))
 """The rules whose clues rule a cause out, however much other evidence there is for it."""
-_WAITING_FAULTS: frozenset[FaultKind] = frozenset(
+WAITING_FAULTS: frozenset[FaultKind] = frozenset(
     ("unknown", "connection_pool_exhaustion", "queue_backlog", "slow_queries", "cache_failure", "service_down")
 )
 """The kinds of fault whose signs a slow or failing dependency produces too."""
@@ -114,7 +114,7 @@ def _may_be_effect(candidate: Candidate, context: CauseContext) -> bool:
         # An unknown dependency would slow down all instances, but one that is known to fail may be used by only one.
         explained_share, _ = context.walk.waits_for(service)
         return explained_share > _MAX_EXPLAINED_SHARE
-    return candidate.fault in _WAITING_FAULTS and not (
+    return candidate.fault in WAITING_FAULTS and not (
         components.are_calls_known(service) or components.is_store(service)
     )
 
@@ -161,16 +161,21 @@ def _is_link_proven(suspect: Suspect, context: CauseContext) -> bool:
     rests_on_assumption = service in context.walk.linked - context.walk.linked_by_observation
     if suspect.link == "known" and not rests_on_assumption:
         return True
-    return _symptom_follows_fault(service, context)
+    # Neither an assumed path nor timing proves a link by itself.
+    return _has_assumed_path(service, context) and _symptom_follows_fault(service, context)
+
+
+def _has_assumed_path(service: ServiceName, context: CauseContext) -> bool:
+    """Return whether assumed calls lead to a component, or it may be the backend of an affected proxy."""
+    walk, components = context.walk, context.reading.components
+    backends = {backend for name in walk.linked for backend in components.may_forward_to(name)}
+    return service in walk.linked.union(backends, *map(walk.dependencies.known, backends))
 
 
 def _symptom_follows_fault(service: ServiceName, context: CauseContext) -> bool:
-    """Return whether an alert's own measurement changed right after a clear fault began in a plausible dependency.
-
-    An assumed call proves nothing by itself. Neither does timing, for a change that may be harmless, such as more CPU.
-    """
+    """Return whether an alerting service's own measurement changed right after a clear fault began in a component."""
     walk, affected_at = context.walk, context.reading.first_affected_at
-    if affected_at is None or service not in walk.possibly_linked or not walk.ends_at(service):
+    if affected_at is None or not walk.ends_at(service):
         return False
     delay_seconds = affected_at - walk.states[service].main.since
     return -_MAX_SYMPTOM_LEAD_SECONDS <= delay_seconds <= _MAX_SYMPTOM_DELAY_SECONDS

@@ -164,8 +164,12 @@ class IncidentReading:
     @cached_property
     def alerted_machines(self) -> frozenset[ServiceName]:
         """The machines that have an alert of their own."""
-        machines = (self.components.machine_at(alert.labels) for alert in self.telemetry.alerts if not alert.service)
-        return frozenset(filter(None, machines)) | (self.alerted & self.components.machines)
+        machines = [self.components.machine_at(alert.labels) for alert in self.telemetry.alerts if not alert.service]
+        for name in self.alerted:
+            # A database may be named after its host, and is then no machine.
+            if name in self.components.machines or ":" in name:
+                machines.append(self.components.machine_at([("instance", name)]))
+        return frozenset(filter(None, machines))
 
     @cached_property
     def symptom_alerts(self) -> dict[ServiceName, ReadAlert]:

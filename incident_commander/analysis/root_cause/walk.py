@@ -21,7 +21,6 @@ class Walk:
     Attributes:
         linked: The components that a known path leads to from an alert. Some of its calls may only be assumed.
         linked_by_observation: Those of them whose path has no assumed call.
-        possibly_linked: The components that a path leads to if plausible calls that nobody knows of are added.
         strengths: How clearly each component fails by itself, reduced if the path to it is doubtful.
     """
 
@@ -29,7 +28,6 @@ class Walk:
     states: Mapping[ServiceName, State]
     linked: frozenset[ServiceName]
     linked_by_observation: frozenset[ServiceName]
-    possibly_linked: frozenset[ServiceName]
     strengths: Mapping[ServiceName, float]
 
     def ends_at(self, name: ServiceName) -> bool:
@@ -71,9 +69,7 @@ def walk_from_alerts(reading: IncidentReading, dependencies: Dependencies, state
         return _NO_PATH_WEIGHT if reading.components.are_calls_known(*linked) else _UNKNOWN_PATH_WEIGHT
 
     strengths = {name: state.strength * path_weight(name) for name, state in states.items()}
-    return Walk(
-        dependencies, states, linked, starts.union(*map(dependencies.observed, starts)), possibly_linked, strengths
-    )
+    return Walk(dependencies, states, linked, starts.union(*map(dependencies.observed, starts)), strengths)
 
 
 def _starting_points(reading: IncidentReading, states: Mapping[ServiceName, State]) -> frozenset[ServiceName]:

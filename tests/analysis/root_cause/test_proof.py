@@ -104,6 +104,38 @@ def test_an_alert_on_one_service_is_no_sign_of_the_same_fault_in_another():
     assert [name for name in ("proxy", "mysql") if has_evidence_for("disk_full", name, reading)] == ["mysql"]
 
 
+def alerted(telemetry, service):
+    return found(replace(telemetry, alerts=(AlertSignal("HighErrorRate", service, ALERTED),)), service)
+
+
+def test_a_simultaneous_fault_in_a_service_that_nothing_is_known_to_call_is_only_a_lead():
+    telemetry = replace(FAILING, metrics=(moved("web", "error_ratio", "ratio", 0, 0.5),), topology=Topology())
+    full_disk = logged("jenkins", "No space left on device")
+    assert is_only_a_lead(alerted(replace(telemetry, logs=full_disk), "web"))
+    assert (
+        alerted(replace(telemetry, logs=(*full_disk, *logged("web", "KeyError: 'zone'"))), "web").cause.service == "web"
+    )
+
+
+def test_another_clients_rejected_login_is_not_the_cause():
+    rejected = logged("mysql", "Access denied for user 'reports'@'bi' (using password: YES)")
+    telemetry = replace(FAILING, metrics=(*FAILING.metrics, moved("web", "error_ratio", "ratio", 0, 0.5)))
+    assert alerted(replace(telemetry, logs=(*rejected, *logged("web", "POST /pay 500"))), "proxy").cause is None
+    assert (
+        alerted(replace(telemetry, logs=(*rejected, *logged("web", "KeyError: 'zone'"))), "proxy").first_failing
+        == "web"
+    )
+
+
+@pytest.mark.parametrize("upstream", ["web:8081", "10.0.4.12:8081"])
+def test_a_refused_connection_to_a_healthy_backend_blames_nobody_with_confidence(upstream):
+    line = f'connect() failed (111: Connection refused), server: shop.example.com, upstream: "http://{upstream}/"'
+    metrics = (*FAILING.metrics, moved("web", "probe_success_ratio", "ratio", 1, 1))
+    diagnosis = found(replace(FAILING, metrics=metrics, logs=logged("proxy", line), topology=STATED))
+    assert diagnosis.cause is None
+    assert "is down" not in diagnosis.title
+
+
 def test_a_rare_error_beside_a_frequent_one_is_not_the_reason():
     waits = lines("mysql", LOCK_WAIT, (at / 4 for at in range(-240, 347)))
     logs = (*lines("mysql", DUPLICATE_KEY, range(-70, 70, 20)), *waits)
@@ -138,7 +170,7 @@ def test_the_same_change_is_the_cause_with_a_path():
 
 
 @pytest.mark.parametrize("instance", ["db1", "db1:9100"])
-@pytest.mark.parametrize("service", [None, "db1"])
+@pytest.mark.parametrize("service", [None, "db1", "db1:9100"])
 def test_the_alert_of_a_machine_leads_to_the_programs_on_it(instance, service):
     topology = Topology(
         services=(

@@ -64,7 +64,7 @@ def false_gauge(candidate: Candidate, context: CauseContext) -> Iterator[Clue]:
     """Doubt a leak or a full disk if its gauge jumped and no request suffers. Such resources fill up gradually."""
     fills_up = candidate.fault in ("memory_leak", "disk_full") and candidate.resource_strength > 0
     if fills_up and candidate.deviation is not None and not context.reading.symptomatic and jumped(candidate.deviation):
-        what = f"The metric jumped suddenly, but the latency and errors of {candidate.service} are normal."
+        what = "The metric jumped suddenly, but no service shows more latency or errors."
         yield Clue("metrics", what)
 
 
