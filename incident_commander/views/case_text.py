@@ -5,12 +5,12 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from ..analysis.changes.diffs import is_quiet
-from ..domain.findings import Evidence, Hypothesis, Remediation, ReviewedChange
+from ..domain.findings import Diagnosis, Evidence, Hypothesis, Remediation, ReviewedChange
 from ..domain.telemetry import Change
 from ..domain.texts.diagnosis_texts import changed_text, finding_statement, place_text, quotation_lines
 from ..domain.texts.fault_texts import hypothesis_phrase
 from ..domain.texts.missing_data import missing_data
-from ..domain.texts.titles import diagnosis_title
+from ..domain.texts.titles import NO_CAUSE_FOUND, UNCONFIRMED, diagnosis_title
 from ..domain.texts.wording import counted, full_stop, paragraph
 from ..telemetry.case_folder import CaseAlert
 from .case_report import DiagnosedCase, commits_by_reference
@@ -57,9 +57,8 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
     elif findings.remediation is not None and diagnosis.cause is not None:
         yield from _labelled("Do", f"{_remedy(findings.remediation, diagnosed)} ({findings.remediation})")
     yield from _labelled("Alert", _alert(case.alert))
-    if diagnosis.first_failing is not None:
-        yield from _labelled("First failing", diagnosis.first_failing)
-    yield from _labelled("Affected", shortlist(diagnosis.blast_radius) or "no other service, as far as the data shows")
+    if diagnosis.cause or diagnosis.place:
+        yield from _impact(diagnosis, case.alert)
     if lead is not None:
         yield from section("Why", _evidence_lines(lead.evidence), "+")
         # Evidence that clears changes is listed with the changes below.
@@ -70,12 +69,21 @@ def _lines(diagnosed: DiagnosedCase) -> Iterator[str]:
     yield from section("Changes ruled out", list(_innocent(diagnosed, lead)), "-")
     yield from section("Other causes considered", list(_others(diagnosis.hypotheses[1:])), "-")
     yield from side_note_lines("Side notes: these defects do not explain the alert", diagnosis.side_notes)
-    yield from section("Could not be seen", gap_lines(diagnosis.gaps), "-")
+    yield from section("Missing data", gap_lines(diagnosis.gaps), "-")
     if diagnosis.next_question:
         yield ""
         yield from _labelled("Next step", diagnosis.next_question)
     yield ""
     yield from _data_summary(diagnosed)
+
+
+def _impact(diagnosis: Diagnosis, alert: CaseAlert) -> Iterator[str]:
+    """Yield the lines that name the service that failed first and those that it affects."""
+    if diagnosis.first_failing is not None:
+        yield from _labelled("First failing", diagnosis.first_failing)
+    alerting = [alert.service] if alert.service and diagnosis.has_path else []
+    affected = [each for each in dict.fromkeys((*diagnosis.blast_radius, *alerting)) if each != diagnosis.first_failing]
+    yield from _labelled("Affected", shortlist(affected) or "no other service, as far as the data shows")
 
 
 def _data_summary(diagnosed: DiagnosedCase) -> Iterator[str]:
@@ -98,10 +106,18 @@ def _headline(diagnosed: DiagnosedCase, lead: Hypothesis | None) -> str:
     if place := diagnosis.place:
         return paragraph(f"LOCATED: {place_text(place)}.", finding_statement(diagnosis))
     if lead is None or diagnosis.cause is None:
-        return paragraph("INCONCLUSIVE: no cause was found.", finding_statement(diagnosis))
+        return _inconclusive_headline(diagnosis)
     since = f", since {_clock(lead.onset, diagnosed.case.alert.fired_at)} UTC" if lead.onset is not None else ""
     certainty = f"{diagnosis.verdict.upper()}, {_percent(lead.probability)}"
     return f"{certainty}: {diagnosis_title(diagnosis)}{since}{_caused_by(lead, diagnosed)}."
+
+
+def _inconclusive_headline(diagnosis: Diagnosis) -> str:
+    sentence = finding_statement(diagnosis) or full_stop(NO_CAUSE_FOUND)
+    statement = sentence[0].lower() + sentence[1:]
+    if statement.startswith(UNCONFIRMED):
+        return f"INCONCLUSIVE, unconfirmed lead:{statement.removeprefix(UNCONFIRMED)}"
+    return f"INCONCLUSIVE: {statement}"
 
 
 def _caused_by(lead: Hypothesis, diagnosed: DiagnosedCase) -> str:
@@ -221,7 +237,8 @@ def _named(change: Change) -> str:
 def _alert(alert: CaseAlert) -> str:
     observed = "" if alert.observed is None else f" at {alert.observed:g}"
     limit = "" if alert.threshold is None else f" (limit {alert.threshold:g})"
-    what = " ".join(part for part in (alert.service or "", alert.metric) if part) or alert.summary or "an alert"
+    name = alert.metric or _short(alert.summary, _MOST_OF_EVIDENCE)
+    what = " ".join(filter(None, (alert.service, name))) or "an alert"
     return f"{what}{observed}{limit}, fired {alert.fired_at:%Y-%m-%d %H:%M:%S} UTC, {alert.severity}".rstrip(", ")
 
 

@@ -23,7 +23,7 @@ def facts(monkeypatch):
 def test_a_fact_is_made_and_changed_by_its_form(facts):
     fact = facts.Fact(form="down", about="db", source="web", signal="logs", what="it stopped", since=0.0, size=0.5)
     assert fact == facts.Fact("down", "db", "web", "logs", "it stopped", 0.0, 0.5)
-    assert (fact.claim, fact.is_effect) == ("db is down and not running", False)
+    assert (fact.claim, fact.is_effect) == ("db is down", False)
     assert fact.strength == facts.form_of("down").tells / 2
     assert replace(fact, form="hung").is_effect
 

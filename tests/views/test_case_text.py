@@ -157,7 +157,7 @@ def test_what_could_not_be_seen_is_listed_with_its_remedy(folder: Path) -> None:
     (folder / "logs.ndjson").write_bytes(b"\xff\xd8\x00binary")
     (folder / "metrics.csv").unlink()
     text = case_text(diagnose_folder(folder))
-    assert "Could not be seen\n" in text
+    assert "\nMissing data\n" in text
     joined = " ".join(text.split())
     assert "logs.ndjson: 1 line skipped, at line 1: this is not UTF-8 text (byte 0xff)" in joined
     assert "there is no metrics.csv: no metrics are available; export metrics.csv with the case" in joined
@@ -168,6 +168,39 @@ def test_an_alert_alone_is_inconclusive_and_asks_a_question(tmp_path: Path) -> N
     text = case_text(diagnose_folder(tmp_path))
     assert text.startswith("INCONCLUSIVE")
     assert "Next step:" in text
+
+
+def test_an_alert_is_quoted_if_there_is_nothing_else(tmp_path: Path) -> None:
+    alert = {"service": "db", "fired_at": "2026-03-02T10:00:00Z", "summary": "TooManyConnections"}
+    (tmp_path / "alert.json").write_text(json.dumps(alert))
+    diagnosed = diagnose_folder(tmp_path)
+    assert diagnosed.report().quotations == ('an alert fired at 10:00 UTC: "TooManyConnections"',)
+    assert "\nAlert:         db TooManyConnections, fired" in case_text(diagnosed)
+
+
+def test_a_lead_is_not_printed_as_a_fact(folder: Path) -> None:
+    guilty = found_guilty(folder)
+    diagnosis = guilty.findings.diagnosis.updated({"verdict": "inconclusive"})
+    text = case_text(DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"diagnosis": diagnosis}), 0.25))
+    assert text.startswith("INCONCLUSIVE, unconfirmed lead: the connection pool of orders is exhausted.\n")
+    assert "First failing" not in text
+    assert "Affected" not in text
+
+
+def test_the_alerting_service_is_affected_by_a_cause_elsewhere(folder: Path) -> None:
+    guilty = found_guilty(folder)
+    diagnosis = guilty.findings.diagnosis.updated({"first_failing": "db", "blast_radius": ()})
+    text = case_text(DiagnosedCase(guilty.case, guilty.findings.model_copy(update={"diagnosis": diagnosis}), 0.25))
+    assert "\nAffected:      orders\n" in text
+
+
+def test_a_stray_file_does_not_hide_missing_telemetry(tmp_path: Path) -> None:
+    (tmp_path / "alert.json").write_text('{"service": "orders", "fired_at": "2026-03-02T10:00:00Z"}')
+    (tmp_path / "metrics.csv").write_text("timestamp,service,metric,value\n2026-03-02T10:00:00Z,orders,cpu,1\n")
+    (tmp_path / "notes.txt").write_text("Ask Ada.")
+    summary, _, details = case_text(diagnose_folder(tmp_path)).partition("\n\n")
+    assert "notes.txt" not in summary
+    assert "notes.txt" in details
 
 
 def test_the_report_for_machines_has_these_keys_and_a_commit_or_none(folder: Path) -> None:

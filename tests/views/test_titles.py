@@ -20,6 +20,7 @@ from incident_commander.paging.incident_text import body_of, cause_line
 from incident_commander.response.memory import remembered_of
 from incident_commander.response.slack.message import escalation
 from incident_commander.telemetry.case_folder import read_case
+from incident_commander.telemetry.log_parsing.stack_traces import cause_first
 from incident_commander.ui.demo import slides
 from incident_commander.views import memory
 from incident_commander.views.card import content
@@ -144,6 +145,54 @@ def test_a_defect_gives_its_own_title_or_else_that_of_its_kind_of_fault(own, tit
     record = record_of(diagnosis)
     assert what in cause_line(record)
     assert what in postmortem(record.incident, record.events)
+
+
+@pytest.mark.parametrize(
+    ("service", "name"),
+    [
+        ("SQL Server Always On Group 2 (Frankfurt DC)", "SQL Server Always On Group…"),
+        ("arn:aws:rds:eu-west-1:123456789012:db:orders", "orders"),
+        ("arn:aws:sqs:eu-west-1:123456789012:orders", "orders"),
+        ("Order Service", "Order Service"),
+    ],
+)
+@pytest.mark.parametrize(("verdict", "prefix"), [("likely", ""), ("inconclusive", "unconfirmed: ")])
+def test_a_long_name_is_shortened_and_the_statement_is_kept(service, name, verdict, prefix):
+    cause = Hypothesis(rank=1, service=service, fault="connection_pool_exhaustion", probability=0.9)
+    title = diagnosis_title(Diagnosis(verdict=verdict, hypotheses=(cause,)))
+    assert title == f"{prefix}the connection pool of {name} is exhausted"
+
+
+def test_a_bare_401_does_not_claim_that_a_password_is_rejected():
+    lead = found(replace(FAILING, logs=logged("web", "GET /cart HTTP/1.1 401 Unauthorized")))
+    assert lead.title == "unconfirmed: authentication fails at web"
+
+
+def test_lines_that_differ_are_not_counted_as_repetitions(read_only):
+    lines = logged("web", "mysql: server is running with the --read-only option")
+    numbered = tuple(replace(each, message=f"request={1000 + n} {each.message}") for n, each in enumerate(lines))
+    assert f'web logged {len(lines)} lines like "request=' in found(replace(FAILING, logs=numbered)).quotations[0]
+    assert f'option" {len(lines)} times since' in read_only.quotations[0]
+
+
+EXPIRED = "x509: certificate has expired"
+BROWSER = f'agent="{"Mozilla/5.0 (Macintosh) " * 8}"'
+
+
+@pytest.mark.parametrize(
+    ("line", "excerpt"),
+    [
+        (f'Post "https://tax:8443/v2?{"a=1&" * 60}": {EXPIRED}', f"…https://tax:8443… {EXPIRED}"),
+        (f'Post "https://tax:8443/v2?{"a=1&" * 600}": {EXPIRED}', f"…https://tax:8443… {EXPIRED}"),
+        (f'Post "https://app:4711@tax/v2?{"a=1&" * 60}": {EXPIRED}', f"…{EXPIRED}"),
+        (f'id=7 {BROWSER} err="{EXPIRED}"', f'…err="{EXPIRED}"'),
+        (f'id=7 err="Post https://tax/v2?{"a=1&" * 60}: {EXPIRED}"', f'…err="…https://tax… {EXPIRED}"'),
+    ],
+    ids=["host", "very long line", "password", "after a value", "inside a value"],
+)
+def test_a_quotation_marks_an_omitted_beginning_and_keeps_the_host_in_it(line, excerpt):
+    assert parse_error(line).excerpt == excerpt
+    assert parse_error(cause_first(line)).excerpt == excerpt
 
 
 def test_a_statement_that_is_too_long_for_a_title_is_refused():

@@ -49,6 +49,12 @@ _ENDPOINT = re.compile(
     r"(?:(?:[a-z][\w.-]*|\d+(?:\.\d+){3}|\[[\da-f:]+\]):\d{2,5}\b(?![^\s/]*@)|unix:/[\w./-]+|port \d+)"
 )
 """Matches a port with its host, or a socket. What precedes an `@` is a password rather than a port."""
+_COPIED_ENDING = re.compile(r"Caused by: (?P<copy>.+)\n.*: (?P=copy)$", re.MULTILINE)
+"""Matches a cause that repeats the end of the next line."""
+_URL_ORIGIN = re.compile(r'\b[a-z]{2,12}://(?![^\s"]*@)[\w.-]+(?::\d+)?')
+"""Matches the scheme, host and port of a URL, unless the URL may contain a password."""
+_QUOTED_VALUE = re.compile(r'(?P<opening>(?:[\w.-]{1,40}=)?")(?:\\.|[^"\\])*"?[\s,:;]*')
+"""Matches a value in double quotes, with the name of its field and the punctuation that follows it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +103,7 @@ def parse_error(text: str, *, is_routine: bool = False) -> ParsedError | None:
             kind=matcher.kind,
             is_vague=matcher.is_vague or is_hedged,
             line=line,
-            excerpt=excerpt_of(line, match.start() - line_start, match.end() - line_start),
+            excerpt=_excerpt_at(text, *_in_original_line(text, *match.span())),
         )
     return None
 
@@ -121,9 +127,40 @@ def kind_of_error(text: str) -> str | None:
 def excerpt_of(line: str, reason_start: int = 0, reason_end: int = 0) -> str:
     """Return the part of a line around the reason that it gives, without the line's level and logger.
 
-    A shortened line keeps the reason, the words that follow it, and the first address and port after it.
+    A shortened line keeps the host of the last URL before the reason, the reason, the words that follow it, and the
+    first address and port after it. An ellipsis marks each omission.
     """
-    start = _excerpt_start(line, reason_start)
+    start = _message_start(line, reason_start)
+    is_reason_late = len(line) - start > MAX_EXCERPT_CHARACTERS and reason_start - start > MAX_CHARACTERS_BEFORE_REASON
+    beginning = ""
+    if is_reason_late:
+        beginning, start = _shortened_beginning(line, reason_start)
+    return beginning + _shortened_end(line, start, reason_end)
+
+
+def is_excerpt_of(excerpt: str, text: str) -> bool:
+    """Return whether a text contains everything that an excerpt quotes."""
+    return all(part.strip() in text for part in excerpt.split("…"))
+
+
+def _in_original_line(text: str, reason_start: int, reason_end: int) -> tuple[int, int]:
+    """Return where a reason is in the line that was logged.
+
+    When logs are read, the end of a long line is copied in front of it. Only the line itself says what was called.
+    """
+    copied = _COPIED_ENDING.match(text)
+    if copied is None or not copied.start("copy") <= reason_start < copied.end("copy"):
+        return reason_start, reason_end
+    distance = copied.end() - copied.end("copy")
+    return reason_start + distance, reason_end + distance
+
+
+def _excerpt_at(text: str, reason_start: int, reason_end: int) -> str:
+    line_start = text.rfind("\n", 0, reason_start) + 1
+    return excerpt_of(text[line_start:].partition("\n")[0], reason_start - line_start, reason_end - line_start)
+
+
+def _shortened_end(line: str, start: int, reason_end: int) -> str:
     line = line[:start] + line[start:].partition("\n")[0]
     shortest_end = max(start + MAX_EXCERPT_CHARACTERS, reason_end + MIN_CHARACTERS_AFTER_REASON)
     rest_of_word = _REST_OF_WORD.match(line, shortest_end)
@@ -138,21 +175,40 @@ def excerpt_of(line: str, reason_start: int = 0, reason_end: int = 0) -> str:
     return f"{line[start:end]} … {endpoint[0]}…"
 
 
-def _excerpt_start(line: str, reason_at: int) -> int:
+def _message_start(line: str, reason_at: int) -> int:
     header = _HEADER.match(line)
     # A word such as "error" after the reason, or late in a line without one, belongs to the message.
     max_header_end = reason_at or len(line) // 2
     indentation = len(line) - len(line.lstrip(" \t"))
-    start = header.end() if header and header.end() <= max_header_end else indentation
-    if len(line) - start <= MAX_EXCERPT_CHARACTERS or reason_at - start <= MAX_CHARACTERS_BEFORE_REASON:
-        return start
+    return header.end() if header and header.end() <= max_header_end else indentation
+
+
+def _shortened_beginning(line: str, reason_at: int) -> tuple[str, int]:
+    """Return the text that replaces the beginning of a long line, and the position at which the line continues."""
     space = line.find(" ", reason_at - MAX_CHARACTERS_BEFORE_REASON, reason_at)
-    return space + 1 if space >= 0 else reason_at
+    start = space + 1 if space >= 0 else reason_at
+    value = next((each for each in _QUOTED_VALUE.finditer(line) if each.start() < start < each.end()), None)
+    if value is None:
+        return _omission(line[:start]), start
+    if value.end() <= reason_at:
+        return _omission(line[: value.end()]), value.end()
+    if reason_at - value.start() <= MAX_EXCERPT_CHARACTERS:
+        return _omission(line[: value.start()]), value.start()
+    # The reason is far inside a quoted value, so only the opening of that value is kept.
+    return _omission(line[: value.start()]) + value["opening"] + _omission(line[value.start() : start]), start
+
+
+def _omission(omitted: str) -> str:
+    """Return an ellipsis for omitted text, with the last host in it, which is usually what could not be called."""
+    if origins := _URL_ORIGIN.findall(omitted):
+        return f"…{origins[-1]}… "
+    return "…" if omitted else ""
 
 
 def _relevant_part(text: str, *, is_routine: bool) -> str:
     if len(text) > MAX_HEAD_CHARACTERS + MAX_TAIL_CHARACTERS:
-        text = f"{text[:MAX_HEAD_CHARACTERS]}\n{text[-MAX_TAIL_CHARACTERS:]}"
+        omission = "…\n…" if "\n" in text[MAX_HEAD_CHARACTERS:-MAX_TAIL_CHARACTERS] else "…"
+        text = text[:MAX_HEAD_CHARACTERS] + omission + text[-MAX_TAIL_CHARACTERS:]
     text = _CODE_LINE.sub("", text)
     if is_routine:
         return _ONLY_MENTIONED.sub(lambda match: " " * len(match[0]), text)

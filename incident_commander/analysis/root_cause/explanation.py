@@ -9,7 +9,7 @@ from ..logs.database_findings import with_database_findings
 from ..weights import says
 from .confidence import Confidence
 from .context import CauseContext
-from .headline import Statement, statement_of
+from .headline import Statement, alert_quotations, statement_of
 from .next_step import next_steps
 from .ranking import Ranking
 from .reading import IncidentReading
@@ -32,7 +32,7 @@ def explain(ranking: Ranking, confidence: Confidence, context: CauseContext) -> 
     diagnosis = Diagnosis(
         verdict=confidence.verdict,
         title=statement.title if confidence.false_alarm else "",
-        quotations=statement.quotations,
+        quotations=statement.quotations or alert_quotations(context),
         headline=statement.headline,
         hypotheses=with_database_findings(hypotheses, reading.telemetry, reading.alerting),
         location=_location(ranking, confidence),

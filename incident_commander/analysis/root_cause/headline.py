@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from ...domain.findings import Evidence, Hypothesis
 from ...domain.telemetry import Signal
-from ...domain.texts.title_limit import first_that_fits, fits_title
+from ...domain.texts.title_limit import fits_title, with_short_name
 from ...domain.texts.titles import UNCONFIRMED, hypothesis_title
 from ...domain.texts.wording import listed
 from ..observations import Observation
@@ -49,11 +49,17 @@ def statement_of(hypothesis: Hypothesis, context: CauseContext) -> Statement:
     return Statement(title, (quotation,), f"{title}: {quotation}")
 
 
+def alert_quotations(context: CauseContext) -> tuple[str, ...]:
+    """Quote the first alert that has a name or a text, for a diagnosis that has nothing else to quote."""
+    sentences = [each.sentence for each in context.reading.alerts if each.alert.name or each.alert.text]
+    return tuple(sentence[0].lower() + sentence[1:].removesuffix(".") for sentence in sentences[:1])
+
+
 def _from_state(hypothesis: Hypothesis, state: State, context: CauseContext) -> Statement:
     main, second = state.main, _second_observation(state)
     claim = main.claim + (_TRIGGER_PHRASES.get(second.kind, "") if second else "")
     has_room_for_trigger = fits_title(f"{UNCONFIRMED} {claim}")
-    title = claim if has_room_for_trigger else first_that_fits(main.claim, hypothesis_title(hypothesis))
+    title = with_short_name(claim if has_room_for_trigger else main.claim, main.about)
     if main.is_effect and hypothesis.fault == "unknown" and not context.walk.ends_at(main.about):
         claim += f", so the problem is at or behind {main.about}"
     quotations = tuple(dict.fromkeys(each.what for each in (main, second) if each))

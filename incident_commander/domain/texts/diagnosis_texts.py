@@ -58,8 +58,11 @@ def quotation_lines(diagnosis: Diagnosis) -> tuple[str, ...]:
 
 
 def evidence_statement(diagnosis: Diagnosis) -> str:
-    """Return the quotations as a sentence that follows the title, or an empty string. It is not escaped."""
-    quotations = quotation_lines(diagnosis)
+    """Return the quotations as a sentence that follows the title. It is not escaped.
+
+    It is empty if nothing but the alert could be quoted, because every message about an incident names the alert.
+    """
+    quotations = quotation_lines(diagnosis) if has_finding(diagnosis) else ()
     return text.full_stop(f"Evidence: {', and '.join(quotations)}") if quotations else ""
 
 

@@ -5,6 +5,8 @@ from ..telemetry import Gap, Signal
 from .stored_reasons import lacks_source
 from .wording import full_stop, listed, one_line, paragraph, signal_word
 
+UNKNOWN_FILE_NAME = "it is not a known file name"
+"""Why a stray file in a case folder was not read. Such a file matters less than any telemetry that is missing."""
 _SIGNALS_BY_IMPORTANCE: tuple[Signal, ...] = (
     "metrics",
     "logs",
@@ -38,7 +40,9 @@ def missing_data(diagnosis: Diagnosis | None) -> str:
 def _failures(gaps: list[Gap]) -> str:
     # A source that is down fails many queries, which must not crowd out the failure of another source.
     first_of_signal = {gap.signal: gap for gap in reversed(gaps)}
-    ordered = sorted(gaps, key=lambda gap: gap is not first_of_signal[gap.signal])
+    ordered = sorted(
+        gaps, key=lambda gap: (gap.reason.endswith(UNKNOWN_FILE_NAME), gap is not first_of_signal[gap.signal])
+    )
     reasons = list(dict.fromkeys(one_line(gap.reason, _MAX_REASON_CHARACTERS).removesuffix(".") for gap in ordered))
     if not reasons:
         return ""

@@ -1,11 +1,16 @@
 """Limits the length of the title of a cause."""
 
+import re
 from typing import Annotated
 
 from pydantic import AfterValidator
 
 MAX_TITLE_WORDS = 12
 """The length of a title that can be read at a glance, and that fits on two lines of a phone."""
+_LEAD_PREFIX_WORDS = 1
+"""The room that a shortened name leaves for the word that marks a title as unconfirmed."""
+_ARN_PREFIX = re.compile(r"^arn:[\w-]+:[\w-]+:[\w-]*:(?::|\d+:(?:[\w-]+[:/])?)(?=.)")
+"""Matches what precedes a resource's own name in an ARN: its service, region, account and type."""
 
 
 def fits_title(text: str) -> bool:
@@ -14,9 +19,23 @@ def fits_title(text: str) -> bool:
 
 
 def first_that_fits(*titles: str) -> str:
-    """Return the first title that is neither empty nor too long. If there is none, the last one is shortened."""
-    shortened = " ".join(titles[-1].split()[:MAX_TITLE_WORDS])
-    return next((title for title in titles if title and fits_title(title)), shortened)
+    """Return the first title that is neither empty nor too long, or else the last one."""
+    return next((title for title in titles if title and fits_title(title)), titles[-1])
+
+
+def with_short_name(statement: str, name: str) -> str:
+    """Turn a statement into a title by shortening the name in it. The other words are always kept."""
+    words = own_name(name).split()
+    excess = len(statement.split()) + _LEAD_PREFIX_WORDS - MAX_TITLE_WORDS
+    if excess <= 0 or len(words) <= 1:
+        return statement.replace(name, own_name(name))
+    kept = words[: max(1, len(words) - excess)]
+    return statement.replace(name, f"{' '.join(kept).rstrip(',')}…")
+
+
+def own_name(name: str) -> str:
+    """Return the name of the resource that an ARN identifies. Any other name is returned unchanged."""
+    return _ARN_PREFIX.sub("", name)
 
 
 def _checked(template: str) -> str:

@@ -5,9 +5,9 @@ earlier version stored has no title and no quotations, so they are derived from 
 untrusted input, such as the names of services, and are not escaped.
 """
 
-from ..findings import Diagnosis, Hypothesis
+from ..findings import Diagnosis, FaultKind, Hypothesis
 from .fault_texts import cause_words, fault_title
-from .title_limit import first_that_fits, fits_title
+from .title_limit import first_that_fits, fits_title, own_name, with_short_name
 
 NO_CAUSE_FOUND = "no cause was found"
 UNCONFIRMED = "unconfirmed:"
@@ -25,7 +25,8 @@ def diagnosis_title(diagnosis: Diagnosis) -> str:
     if diagnosis.cause:
         return _leading_statement(diagnosis)
     if diagnosis.place:
-        return first_that_fits(f"{diagnosis.place.service} is failing; the reason is not known")
+        service = diagnosis.place.service
+        return with_short_name(f"{service} is failing; the reason is not known", service)
     is_stored_false_alarm = diagnosis.headline and not diagnosis.quotations and diagnosis.first_failing is None
     if is_stored_false_alarm:
         return "the alert may be misleading"
@@ -39,9 +40,9 @@ def lead_title(diagnosis: Diagnosis) -> str:
     lead = diagnosis.hypotheses[0]
     if (diagnosis.location or lead).probability < MIN_LEAD_PROBABILITY:
         return ""
-    statements = [fault_title("unknown", lead.service)]
+    statements = [_title_of_fault("unknown", lead.service)]
     if diagnosis.headline or best_guess(diagnosis):
-        statements = [_leading_statement(diagnosis), fault_title(lead.fault, lead.service), *statements]
+        statements = [_leading_statement(diagnosis), _title_of_fault(lead.fault, lead.service), *statements]
     return first_that_fits(*(f"{UNCONFIRMED} {statement}" for statement in statements))
 
 
@@ -49,8 +50,8 @@ def hypothesis_title(hypothesis: Hypothesis) -> str:
     """Return what a hypothesis states, without saying how certain it is."""
     of_defect = hypothesis.defect.title if hypothesis.defect else ""
     is_failed_node = hypothesis.fault == "node_failure" and hypothesis.defect is not None
-    of_node = f"{hypothesis.service} has failed" if is_failed_node else ""
-    return first_that_fits(hypothesis.title, of_defect, of_node, fault_title(hypothesis.fault, hypothesis.service))
+    of_node = with_short_name(f"{hypothesis.service} has failed", hypothesis.service) if is_failed_node else ""
+    return first_that_fits(hypothesis.title, of_defect, of_node, _title_of_fault(hypothesis.fault, hypothesis.service))
 
 
 def capitalised_title(diagnosis: Diagnosis) -> str:
@@ -62,7 +63,8 @@ def capitalised_title(diagnosis: Diagnosis) -> str:
         names.add(diagnosis.location.service)
     if diagnosis.defect:
         names.update(diagnosis.defect.object.replace("/", " ").split()[1:])
-    is_name = first_word in names or not first_word.removesuffix(":").isalpha()
+    first_words = {own_name(name).partition(" ")[0] for name in names}
+    is_name = first_word in first_words or not first_word.removesuffix(":").isalpha()
     return title if is_name else title[:1].upper() + title[1:]
 
 
@@ -84,6 +86,10 @@ def best_guess(diagnosis: Diagnosis) -> Hypothesis | None:
     """Return the most likely cause, if its kind of fault is known and likely enough to be worth mentioning."""
     closest = diagnosis.hypotheses[0] if diagnosis.hypotheses else None
     return closest if closest and closest.fault != "unknown" and closest.probability >= _MIN_GUESS_PROBABILITY else None
+
+
+def _title_of_fault(fault: FaultKind, service: str) -> str:
+    return with_short_name(fault_title(fault, service), service)
 
 
 def _leading_statement(diagnosis: Diagnosis) -> str:

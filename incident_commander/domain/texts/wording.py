@@ -309,7 +309,8 @@ def metric_text(metric: str) -> str:
 
 def metric_of(metric: str, service: str) -> str:
     """Return a phrase such as `Latency p99 of checkout`, capitalised for the start of a sentence."""
-    return f"{sentence(metric_text(metric))} of {service}"
+    subject = "scrape status (up)" if metric == "up" else metric_text(metric)
+    return f"{sentence(subject)} of {service}"
 
 
 def mentions_metric(observation: str, metric: str, service: str) -> bool:

@@ -11,6 +11,7 @@ from ...domain.base import ServiceName
 from ...domain.findings import Impact
 from ...domain.provenance import Provenance
 from ...domain.telemetry import Gap, LogRecord, MetricSeries, Observations, Signal, Span, Topology, Window, from_epoch
+from ...domain.texts.missing_data import UNKNOWN_FILE_NAME
 from .alert import FILE as ALERT
 from .alert import CaseAlert, read_alert
 from .context import read_commits, read_deploys, read_flags, read_topology
@@ -192,7 +193,7 @@ class _Files:
         return tuple(
             Gap(
                 signal="changes" if name.startswith(CONTEXT) else "alerts",
-                reason=f"{self._present[name]!a} was not read: it is not a known file name",
+                reason=f"{self._present[name]!a} was not read: {UNKNOWN_FILE_NAME}",
                 remedy=f"check it yourself, or rename it to one of {', '.join(sorted(KNOWN))}",
             )
             for name in sorted(self._present.keys() - KNOWN)

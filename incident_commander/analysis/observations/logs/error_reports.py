@@ -8,6 +8,7 @@ from dataclasses import replace
 from ....domain.base import ServiceName
 from ....domain.telemetry import from_epoch
 from ....domain.texts.wording import counted
+from ...meaning.errors import is_excerpt_of
 from ...meaning.observation_kinds import CONNECTING, NOT_REACHED, observation_kind
 from ...words import quoted
 from ..components import Components
@@ -63,7 +64,7 @@ def _observation(similar: Sequence[NewError], timeline: LogTimeline, components:
         about=clearest.blamed or clearest.group.service,
         source=clearest.group.service,
         signal=clearest.group.signal,
-        what=_quote(clearest, times),
+        what=_quote(clearest, similar, times),
         since=times[0],
         size=_size(clearest, times, timeline),
         is_vague=clearest.reason.is_vague,
@@ -78,13 +79,17 @@ def _clarity(error: NewError) -> tuple[bool, int, str]:
     return not error.reason.is_vague, len(error.group.messages), error.reason.excerpt
 
 
-def _quote(error: NewError, times: Sequence[float]) -> str:
-    verb = "logged" if error.group.signal == "logs" else "reported"
-    quotation = f"{error.group.service} {verb} {quoted(error.reason.excerpt)}"
+def _quote(error: NewError, similar: Sequence[NewError], times: Sequence[float]) -> str:
+    is_logged = error.group.signal == "logs"
+    subject = f"{error.group.service} {'logged' if is_logged else 'reported'}"
+    quotation = quoted(error.reason.excerpt)
     time = f"{from_epoch(times[0]):%H:%M} UTC"
     if len(times) == 1 or error.reason.kind == "changed":
-        return f"{quotation} at {time}"
-    return f"{quotation} {counted(len(times), 'time')} since {time}"
+        return f"{subject} {quotation} at {time}"
+    texts = {message.text for each in similar for message in each.group.messages}
+    if all(is_excerpt_of(error.reason.excerpt, text) for text in texts):
+        return f"{subject} {quotation} {counted(len(times), 'time')} since {time}"
+    return f"{subject} {counted(len(times), 'line' if is_logged else 'error')} like {quotation} since {time}"
 
 
 def _size(error: NewError, times: Sequence[float], timeline: LogTimeline) -> float:

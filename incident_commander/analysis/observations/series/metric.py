@@ -96,7 +96,13 @@ class Metric:
         verb = "rose" if shift.after > shift.before else "fell"
         before = amount(shift.before, self.unit)
         after = amount(shift.after, self.unit)
-        return f"{self._subject()} {verb} from {before} to {after} at {time}"
+        change = f"{verb} from {before} to {after}"
+        if self.name == "up" and shift.after < shift.before:
+            instance = f" on {self.series.instance}" if self.series.instance else ""
+            return f"{self.series.service} stopped answering scrapes{instance} at {time} (the metric up {change})"
+        if self.name == "instances" and kind == "down":
+            return f"the instances of {self.series.service} stopped at {time} (their number {change})"
+        return f"{self._subject()} {change} at {time}"
 
     def _subject(self) -> str:
         series = self.series
