@@ -42,7 +42,8 @@ def leads_to_act_on(telemetry: Observations) -> Leads:
         if _memory_outgrows_traffic(deviation, deviations)
         and leads.strongest_for(deviation.series.service, "memory_leak") is not None
     ]
-    return Leads((*leads.leads, *confirmed_leaks), leads.transients)
+    kept = [lead for lead in leads.leads if not _repeats_pool_metric(lead, deviations)]
+    return Leads((*kept, *confirmed_leaks), leads.transients)
 
 
 def leads_without_changes(telemetry: Observations) -> Leads:
@@ -83,6 +84,17 @@ def _memory_outgrows_traffic(deviation: Deviation, deviations: tuple[Deviation, 
         return False
     traffic_growth = traffic_factor(deviation.series.service, deviations)
     return deviation.excursion.latest >= _MIN_LEAK_GROWTH_FACTOR * deviation.excursion.baseline * traffic_growth
+
+
+def _repeats_pool_metric(lead: Lead, deviations: tuple[Deviation, ...]) -> bool:
+    """Return whether a lead only says that a pool is full, as a deviation does.
+
+    The agents take a lead for a fault of the service's own, whereas a full pool may be waiting for a dependency.
+    """
+    is_from_metric = lead.rule == "stated_fault" and lead.clues[0].signal == "metrics"
+    if not is_from_metric or lead.fault not in ("connection_pool_exhaustion", "overload"):
+        return False
+    return any(each.series.service == lead.service and each.meaning.resource == "pool" for each in deviations)
 
 
 def _leak_lead(deviation: Deviation) -> Lead:

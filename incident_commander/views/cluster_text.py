@@ -27,7 +27,7 @@ def report_text(
         *_defects(defects, is_complete=not gaps, has_several=len(read) > 1),
         *section("Not ready, but no defect was found. These may still be starting", not_ready, "-"),
         *side_note_lines("Side notes: these defects have no known impact", side_notes),
-        *section("Could not be seen", gap_lines(gaps), "-"),
+        *section("Missing data", gap_lines(gaps), "-"),
         *(line for each in read for line in ("", *wrapped(each, ""))),
     ]
     return "\n".join(line.rstrip() for line in lines)

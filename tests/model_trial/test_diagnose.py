@@ -13,7 +13,7 @@ from ..reasoning.scripted import Sent, inventing, undecided
 from ..running import REPOSITORY
 from .cases import TELLING, reading, run, write_unfamiliar
 
-CONFIRMED = REPOSITORY / "tests/analysis/recorded/othershop/disk/data"
+CONFIRMED = REPOSITORY / "tests/analysis/recorded/othershop/config/data"
 
 
 def without_seconds(text: str) -> str:

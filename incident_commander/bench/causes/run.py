@@ -64,7 +64,9 @@ def run_causes(
             raise BadData("The sets hold no incident. Give another folder with --data, or more seeds with --seeds.")
         examples = [(case.shipped_score.set, case.example) for case in cases]
         used, weights = _weights_by_set(examples, mode)
-        scores = [_score(case, waiting, weights[case.shipped_score.set]) for case in cases]
+        scores = [case.shipped_score for case in cases]
+        if used in ("held_out", "fitted"):
+            scores = [_score(case, waiting, weights[case.shipped_score.set]) for case in cases]
         asked = _ask_model(trial, most_asked, cases, scores, waiting, weights) if trial else []
     ablation = ablate(examples, weights) if with_ablation else ()
     compared = compare(scores, asked, trial.provenance) if trial else None
@@ -95,8 +97,6 @@ def _load(case: _Case, waiting: IO[bytes]) -> LabelledCase:
 
 
 def _score(case: _Case, waiting: IO[bytes], weights: Weights) -> CaseScore:
-    if weights == shipped_weights():
-        return case.shipped_score
     labelled = _load(case, waiting)
     begun = time.process_time()
     diagnosis = diagnose(labelled.observations, labelled.alerting, labelled.impact, weights=weights).diagnosis

@@ -9,7 +9,7 @@ from incident_commander.bench.causes.rewording import load_sentences, reworded
 from incident_commander.bench.causes.sets import practice_cases
 from incident_commander.domain.base import ServiceName
 from incident_commander.domain.telemetry import LogRecord
-from incident_commander.sandbox.signals import logs, trail
+from incident_commander.sandbox.signals import logs, service_log, trail
 
 VALUES = ("GRANT role=owner", "REVOKE ALL", "Mozilla/5.0 (compatible)", "GET /", "POST /", "identity=")
 """Texts of the simulator that only fill a placeholder."""
@@ -22,7 +22,7 @@ def line(message: str) -> LogRecord:
 def test_every_phrase_in_the_source_of_the_simulator_has_paraphrases() -> None:
     originals = "\n".join(sentence.original for sentence in load_sentences())
     phrases = []
-    for module in (logs, trail):
+    for module in (logs, service_log, trail):
         nodes = list(ast.walk(ast.parse(Path(str(module.__file__)).read_text())))
         docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
         texts = [node.value for node in nodes if isinstance(node, ast.Constant) and node not in docstrings]

@@ -28,7 +28,7 @@ def test_a_live_cluster_is_checked_without_an_alert(team: Team, monkeypatch):
     assert done.exit_code == 1, done.output
     assert f"Command: kubectl -n {team.namespace} rollout undo deployment/checkout --to-revision=1\n" in done.stdout
     assert "its last output was" in " ".join(done.stdout.split())
-    assert "Could not be seen" not in done.stdout
+    assert "Missing data" not in done.stdout
     assert SECRET not in done.stdout
 
 
