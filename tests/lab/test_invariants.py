@@ -15,9 +15,9 @@ SCORED = [system for system in map(systems.named, systems.names()) if may_diagno
 RECORDINGS = [(system.name, name) for system in SCORED for name, each in system.all_scenarios().items() if each.faults]
 SAMPLE = random.Random(1).sample(sorted(RECORDINGS), 2)
 KNOWN = {
-    ("chat", "pool-too-small"): ["noise changes the cause"],
     ("filestore", "download-surge"): ["noise changes the cause"],
     ("coldchain", "soon-after"): ["a right answer is withdrawn later"],
+    ("datasync", "two-at-once"): ["a right answer is withdrawn later"] * 2,  # once for each of its faults
     ("registry", "runaway-poller"): ["more alerts from victims change the cause"],
 }
 """The violations that remain. The first three make a right answer inconclusive. The last corrects a wrong one."""

@@ -35,8 +35,8 @@ WAITING_FAULTS: frozenset[FaultKind] = frozenset(
 """The kinds of fault whose signs a slow or failing dependency produces too."""
 _MAX_EXPLAINED_SHARE = 0.5
 """If a dependency's problem explains more than this share of a service's, the latter is probably an effect."""
-_MAX_SYMPTOM_DELAY_SECONDS = 120.0
-"""How soon a symptom must follow a fault for the timing to link them. Rates are averaged over about this long."""
+_MAX_SYMPTOM_DELAY_SECONDS = 180.0
+"""How soon a symptom must follow a fault for the timing to link them. It spreads, and rates are averaged."""
 _MAX_SYMPTOM_LEAD_SECONDS = 30.0
 """How much earlier than its fault a symptom may appear, because the two are sampled at different times."""
 
@@ -174,11 +174,12 @@ def _has_assumed_path(service: ServiceName, context: CauseContext) -> bool:
 
 def _symptom_follows_fault(service: ServiceName, context: CauseContext) -> bool:
     """Return whether an alerting service's own measurement changed right after a clear fault began in a component."""
-    walk, affected_at = context.walk, context.reading.first_affected_at
-    if affected_at is None or not walk.ends_at(service):
+    walk, reading = context.walk, context.reading
+    if not walk.ends_at(service):
         return False
-    delay_seconds = affected_at - walk.states[service].main.since
-    return -_MAX_SYMPTOM_LEAD_SECONDS <= delay_seconds <= _MAX_SYMPTOM_DELAY_SECONDS
+    symptom_onsets = filter(None, (reading.first_affected_at, *(alert.onset for alert in reading.alerts)))
+    delays = (onset - walk.states[service].main.since for onset in symptom_onsets)
+    return any(-_MAX_SYMPTOM_LEAD_SECONDS <= delay <= _MAX_SYMPTOM_DELAY_SECONDS for delay in delays)
 
 
 # A second source for the reason

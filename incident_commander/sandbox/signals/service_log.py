@@ -47,15 +47,15 @@ _GC_WARNING_PERCENT = 86
 _LAG_WARNING_SECONDS = 60
 """The age of the oldest message above which a queue warns of consumer lag."""
 _CHANCE = {
-    "order event": 0.6,
+    "order_event": 0.6,
     "checkpoint": 0.25,
-    "request count": 0.1,
-    "harmless warning": 0.012,
-    "validation error": 0.004,
-    "pool warning": 0.3,
-    "gc pause": 0.6,
-    "slow request": 0.35,
-    "consumer lag": 0.4,
+    "request_count": 0.1,
+    "harmless_warning": 0.012,
+    "validation_error": 0.004,
+    "pool_warning": 0.3,
+    "gc_pause": 0.6,
+    "slow_request": 0.35,
+    "consumer_lag": 0.4,
 }
 """The probability that a scrape has each kind of line, if the line applies. For a GC pause, it is the maximum."""
 
@@ -91,11 +91,11 @@ class ServiceLog:
         if kind in ("edge", "api"):
             route = _ROUTES.get(self._spec.role, "GET /")
             message = f"{route} 200 in {self._typical_latency_ms():.0f} ms request={self._request}"
-        elif kind == "worker" and draw.random() < _CHANCE["order event"]:
+        elif kind == "worker" and draw.random() < _CHANCE["order_event"]:
             message = f"handled order event {self._request} in {self._typical_latency_ms():.0f} ms"
         elif kind == "database" and draw.random() < _CHANCE["checkpoint"]:
             message = f"checkpoint complete: wrote {int(draw.integers(80, 900))} buffers"
-        elif draw.random() < _CHANCE["request count"]:
+        elif draw.random() < _CHANCE["request_count"]:
             interval = self._archive.interval
             message = f"served {self._value('request_rate') * interval:.0f} requests in the last {interval:.0f} s"
         else:
@@ -105,10 +105,10 @@ class ServiceLog:
     def _log_noise(self) -> None:
         """Add the occasional warnings and errors that have nothing to do with a fault."""
         draw, request = self._draw, self._request
-        if draw.random() < _CHANCE["harmless warning"]:
+        if draw.random() < _CHANCE["harmless_warning"]:
             text = _INNOCENT[int(draw.integers(len(_INNOCENT)))]
             self._lines.append(("WARN", text.format(client=request[:6], odd=int(draw.integers(120, 700)))))
-        if draw.random() < _CHANCE["validation error"] and self._spec.kind == "api":
+        if draw.random() < _CHANCE["validation_error"] and self._spec.kind == "api":
             self._lines.append(("ERROR", f"request {request} failed validation: field 'quantity' must be positive"))
 
     def _log_connection_pool(self) -> None:
@@ -121,7 +121,7 @@ class ServiceLog:
         elif utilisation > _POOL_EXHAUSTED_PERCENT:
             share = max(refused, _MIN_POOL_TIMEOUT_SHARE)
             self._log_requests(share, f"timed out waiting for a connection from the pool ({in_use:.0f} in use)")
-        elif utilisation > _POOL_WARNING_PERCENT and self._draw.random() < _CHANCE["pool warning"]:
+        elif utilisation > _POOL_WARNING_PERCENT and self._draw.random() < _CHANCE["pool_warning"]:
             self._lines.append(("WARN", f"connection pool is nearly used up: {in_use:.0f} in use"))
 
     def _log_memory(self) -> None:
@@ -134,7 +134,7 @@ class ServiceLog:
     def _log_gc_pause(self, memory_percent: float) -> None:
         """Perhaps add a pause. Pauses become more frequent and longer as the heap fills."""
         pressure = memory_percent - 84
-        if self._draw.random() < min(_CHANCE["gc pause"], pressure / 20) and self._value("latency_p99_ms") > 0:
+        if self._draw.random() < min(_CHANCE["gc_pause"], pressure / 20) and self._value("latency_p99_ms") > 0:
             pause_ms = 40 + 900 * (pressure / 16) * self._draw.uniform(0.5, 1.5)
             self._lines.append(("WARN", f"gc pause of {pause_ms:.0f} ms, heap {memory_percent:.0f}% full"))
 
@@ -157,12 +157,12 @@ class ServiceLog:
         kind, draw = self._spec.kind, self._draw
         if kind in ("edge", "api"):
             p99 = self._value("latency_p99_ms")
-            if p99 > _SLOW_REQUEST_MS and draw.random() < _CHANCE["slow request"]:
+            if p99 > _SLOW_REQUEST_MS and draw.random() < _CHANCE["slow_request"]:
                 latency_ms = p99 * draw.uniform(0.8, 1.1)
                 self._lines.append(("WARN", f"slow request: {latency_ms:.0f} ms request={self._request}"))
         elif kind == "queue":
             age = self._value("oldest_message_age_seconds")
-            if age > _LAG_WARNING_SECONDS and draw.random() < _CHANCE["consumer lag"]:
+            if age > _LAG_WARNING_SECONDS and draw.random() < _CHANCE["consumer_lag"]:
                 depth = self._value("queue_depth")
                 self._lines.append(("WARN", f"consumer lag: {depth:.0f} messages, oldest {age:.0f} s"))
 
