@@ -55,10 +55,12 @@ def _with_known_calls(parts: Sequence[Topology]) -> set[ServiceName]:
     """Return the services whose calls a person has listed, or that no source reports with calls that may be missing.
 
     Discovery finds servers that traces and the platform's inventory do not know of, so its doubt prevails over them.
+    Beside discovery, a source that lists services but no calls, such as log files, does not vouch for them either.
     """
     by_person = {name for part in parts if part.is_stated for name in part.services_with_known_calls()}
-    trusted = {each.name for part in parts for each in part.services if each.calls_known}
     doubted = {each.name for part in parts if not part.is_stated for each in part.services if not each.calls_known}
+    vouching = [part for part in parts if part.calls or not doubted]
+    trusted = {each.name for part in vouching for each in part.services if each.calls_known}
     return by_person | (trusted - doubted)
 
 

@@ -19,6 +19,11 @@ def test_discovery_doubts_only_the_services_that_it_found():
     assert merged_topology((MAIL, STATED)).services_with_known_calls() == {"proxy", "mysql"}
 
 
+def test_a_source_without_calls_does_not_complete_a_list_beside_discovery():
+    log_files = Topology(services=(Service(name="cron", kind="unknown"),))
+    assert "cron" not in merged_topology((DISCOVERED, log_files)).services_with_known_calls()
+
+
 def test_a_correction_neither_completes_nor_doubts_a_list():
     correction = MAIL.updated({"is_stated": True})
     assert merged_topology((correction, STATED)).services_with_known_calls() == {"proxy", "web", "mysql"}
