@@ -17,10 +17,9 @@ SAMPLE = random.Random(1).sample(sorted(RECORDINGS), 2)
 KNOWN = {
     ("filestore", "download-surge"): ["noise changes the cause"],
     ("coldchain", "soon-after"): ["a right answer is withdrawn later"],
-    ("datasync", "two-at-once"): ["a right answer is withdrawn later"] * 2,  # once for each of its faults
     ("registry", "runaway-poller"): ["more alerts from victims change the cause"],
 }
-"""The violations that remain. The first three make a right answer inconclusive. The last corrects a wrong one."""
+"""The violations that remain. The first two make a right answer inconclusive. The last corrects a wrong one."""
 
 
 class KnownViolation(Exception):
