@@ -44,6 +44,7 @@ class Context:
         running: The components that show signs of life.
         alerting: The services that have an alert.
         affected: Those services, and everything that they depend on.
+        with_metrics: The services that have any series.
         with_logs: The services whose logs were read.
         timed: The components whose latency is measured.
     """
@@ -53,6 +54,7 @@ class Context:
     running: Set[ServiceName]
     alerting: Set[ServiceName]
     affected: Set[ServiceName]
+    with_metrics: Set[ServiceName]
     with_logs: Set[ServiceName]
     timed: Set[ServiceName]
 
@@ -72,6 +74,7 @@ def reconcile(
         running=running_components(index, telemetry, period),
         alerting=alerting,
         affected=alerting.union(*map(components.graph.dependencies, alerting)),
+        with_metrics={series.service for series in (*telemetry.metrics, *telemetry.discovered)},
         with_logs={record.service for record in telemetry.logs},
         timed={each.service for each in telemetry.metrics if meaning_of(each.metric, each.unit).kind == "latency"},
     )
@@ -297,7 +300,7 @@ def _blocked_network_path(observation: Observation, context: Context) -> Observa
     """If callers cannot connect to a component that runs and shows no fault, the path to it is blocked.
 
     For example, a firewall rule drops the packets to a healthy database. A refusal only hints at that, because the
-    caller may use the wrong port.
+    caller may use the wrong port. So do timeouts, if the component has no metrics that could show a fault.
     """
     is_failed_connection = observation.kind in ("refused", "timed_out") and observation.is_placed
     if not is_failed_connection or not _is_call_to_running_component(observation, context):
@@ -305,7 +308,8 @@ def _blocked_network_path(observation: Observation, context: Context) -> Observa
     # A surge of traffic could make it time out by itself.
     harmless = SIDE_EFFECTS - {"demand"}
     if context.observations.kinds_from(observation.about) <= harmless:
-        return replace(observation, kind="unreachable", is_vague=observation.is_vague or observation.kind == "refused")
+        is_doubtful = observation.kind == "refused" or observation.about not in context.with_metrics
+        return replace(observation, kind="unreachable", is_vague=observation.is_vague or is_doubtful)
     return observation
 
 

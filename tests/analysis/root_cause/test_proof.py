@@ -136,6 +136,16 @@ def test_a_refused_connection_to_a_healthy_backend_blames_nobody_with_confidence
     assert "is down" not in diagnosis.title
 
 
+def test_a_blocked_network_path_is_the_cause_only_if_metrics_show_that_the_dependency_is_healthy():
+    logs = (
+        *logged("proxy", "upstream web:80 timed out"),
+        *(replace(each, level="INFO") for each in logged("web", "served")),
+    )
+    healthy = moved("web", "cpu_utilization", "percent", 20, 20)
+    assert found(replace(FAILING, metrics=(*FAILING.metrics, healthy), logs=logs)).cause.service == "web"
+    assert found(replace(FAILING, logs=logs)).cause is None
+
+
 def test_a_rare_error_beside_a_frequent_one_is_not_the_reason():
     waits = lines("mysql", LOCK_WAIT, (at / 4 for at in range(-240, 347)))
     logs = (*lines("mysql", DUPLICATE_KEY, range(-70, 70, 20)), *waits)

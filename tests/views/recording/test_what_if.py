@@ -34,7 +34,7 @@ def test_what_is_the_same_and_what_is_other_is_told_fact_by_fact() -> None:
         "No decision; a person is notified",
     )
     assert [name for name, fact in facts.items() if fact.other] == ["Decision", "Outcome", "Rounds"]
-    assert facts["Root cause"].before == "accounts is leaking memory (confirmed)"
+    assert facts["Root cause"].before == "accounts has run out of memory (likely)"
 
 
 def test_each_round_shows_who_was_left_out_and_who_fails() -> None:
