@@ -77,7 +77,7 @@ def test_without_a_kind_of_evidence_it_is_another_decision(viewer: Viewer) -> No
     outcome = suppose(page, "without metrics")
     expect(outcome.locator(".flips")).to_have_attribute("data-flips", "true")
     expect(fact(outcome, "Decision")).to_contain_text("No decision; a person is notified")
-    expect(fact(outcome, "Root cause")).to_contain_text("accounts, reason not known")
+    expect(fact(outcome, "Root cause")).to_contain_text("accounts is leaking memory (likely)")
     page.get_by_role("button", name="Reset").click()
     expect(page.get_by_label("Metrics", exact=True)).not_to_be_checked()
     assert viewer.errors == []
