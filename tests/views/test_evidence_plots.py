@@ -7,7 +7,9 @@ from tests.ui.recorded import kept
 
 def test_each_piece_of_metric_evidence_for_the_cause_has_a_plot_of_its_metric():
     recording = kept("memory_leak-3.json")
-    evidence = hypothesis_rows(recording.record, recording.traces)[0].evidence
+    first, conclusion, *others = hypothesis_rows(recording.record, recording.traces)[0].evidence
+    assert not conclusion.plot.path, "it says that no dependency explains the fault, and cites no metric"
+    evidence = (first, *others)
     assert [bool(row.plot.path) for row in evidence] == [row.signal == "metrics" for row in evidence]
     assert evidence[0].plot.label.startswith("accounts memory utilization from ")
     assert evidence[1].plot.label.startswith("accounts latency ")

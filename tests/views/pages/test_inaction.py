@@ -102,7 +102,7 @@ def test_without_metrics_the_page_shows_the_cause_or_best_guess_that_the_message
     unsure = {"verdict": "inconclusive", "location": None, "headline": "", "title": "", "quotations": []}
     guessed = escalated(bare, "diagnosis.made", NO_TELEMETRY, live, diagnosis_made=lambda payload: payload | unsure)
     assert answers_view(guessed).what == cause_summary(guessed.record, under_heading=True)
-    assert "Unconfirmed: accounts is leaking memory" in answers_view(guessed).what
+    assert "Unconfirmed: accounts has run out of memory" in answers_view(guessed).what
     assert "could not confirm the cause" in answers_view(guessed).obstacle.reason
     written = postmortem(guessed.record.incident, guessed.record.events)
     assert written.count(finding_statement(guessed.record.diagnosis)) == 2  # in the summary and under Root cause
@@ -116,5 +116,5 @@ def test_an_incident_that_was_fixed_has_no_obstacle(fixed):
     assert obstacle(fixed) is None
     assert search("Is the database ok?", fixed).text.startswith("No effect was seen on catalog-db and core-db.")
     assert search("is accounts healthy", fixed).text.startswith(
-        "The root cause was in accounts: accounts is leaking memory. Evidence: memory"
+        "The root cause was probably in accounts: accounts has run out of memory. Evidence: the memory"
     )

@@ -47,7 +47,7 @@ def test_services_that_call_each_other_are_drawn_once(leak):
 
 
 def test_a_question_gets_the_evidence_or_is_told_that_there_is_none(leak):
-    assert search("Why?", leak).facts[0].text.startswith("Root cause: accounts is leaking memory")
+    assert search("Why?", leak).facts[0].text.startswith("Root cause: accounts has run out of memory")
     assert search("is it raining", leak).facts == ()
 
 
