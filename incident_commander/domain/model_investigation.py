@@ -7,10 +7,12 @@ from collections.abc import Iterable
 from decimal import Decimal
 from typing import Literal
 
+from pydantic import Field
+
 from .base import ServiceName, UtcDatetime, Value
 from .event import Event, EventKind
 from .findings import FaultKind
-from .plan import Action
+from .plan import Action, Plan
 from .usage import Usage
 
 MODEL_EVENTS: tuple[EventKind, ...] = ("model.started", "model.step", "model.finished")
@@ -68,12 +70,17 @@ class SuggestedCause(ServiceJudgement):
         confidence: The model's own confidence. It is None in an investigation by an earlier version.
         is_monitored: Whether `service` is a known component. If not, it is a name that the model found in the data,
             such as a host in an error message, and is untrusted text.
+        link_to: The known component at the other end, if the fault is in the link between `service` and that component.
+        is_simultaneous: Whether this is a separate fault that is present at the same time as the first cause. If not,
+            a later cause is an alternative to the first.
     """
 
     agrees: bool = False
     actions: tuple[Action, ...] = ()
     confidence: Confidence | None = None
     is_monitored: bool = True
+    link_to: ServiceName | None = Field(default=None, exclude_if=lambda name: name is None)
+    is_simultaneous: bool = Field(default=False, exclude_if=lambda is_simultaneous: not is_simultaneous)
 
 
 class Conclusion(Value):
@@ -82,7 +89,9 @@ class Conclusion(Value):
     Attributes:
         outcome: For `cause`, the investigation's `suggestions` hold the ranked causes, and the other fields repeat
             those of the first one. The other outcomes have no suggestions.
-        check_next: What a person should check next; may be empty. It is not verified, and may contain commands.
+        check_next: The model's steps for a person; may be empty. They are not verified, and may contain commands.
+        title, summary: The conclusion in a few words, and in one plain sentence. Either may be empty, and both are in
+            an investigation by an earlier version.
     """
 
     outcome: Outcome
@@ -90,6 +99,24 @@ class Conclusion(Value):
     explanation: str
     citations: tuple[Citation, ...] = ()
     check_next: str = ""
+    title: str = Field(default="", exclude_if=lambda text: not text)
+    summary: str = Field(default="", exclude_if=lambda text: not text)
+
+
+class ModelFix(Value):
+    """The action that a model chose from those that were listed for it. It runs only if a person approves it.
+
+    Attributes:
+        plan: The action with its undo and its checks. Code has set all of it, and it has none of the model's words.
+        reason: Why the model expects the action to help, in its own words.
+        evidence: The cited metrics, object states or changes that show the fault in the action's target.
+        withheld: Why the action is not proposed, in our own words. It is empty if the action is proposed.
+    """
+
+    plan: Plan
+    reason: str = ""
+    evidence: tuple[Citation, ...] = ()
+    withheld: str = ""
 
 
 class Step(Value):
@@ -123,6 +150,9 @@ class ModelInvestigation(Value):
         leading: The services that the local analysis suspected. They are not shown to the model.
         suggestions: The suggested causes, the likeliest first.
         conclusion: The accepted answer. It is None if there is none, and in an investigation by an earlier version.
+        fix: The action that the model chose, or None if no action was possible or the model chose none.
+        continues: The number of the investigation whose conversation this one continues, or None if it began anew.
+        explains: The services whose alerts fit the conclusion. An alert of another service continues the conversation.
         ended: A sentence that explains why the investigation ended. Empty while it is running.
     """
 
@@ -133,6 +163,14 @@ class ModelInvestigation(Value):
     suggestions: tuple[SuggestedCause, ...] = ()
     conclusion: Conclusion | None = None
     ended: str = ""
+    fix: ModelFix | None = Field(default=None, exclude_if=lambda fix: fix is None)
+    continues: int | None = Field(default=None, exclude_if=lambda number: number is None)
+    explains: tuple[ServiceName, ...] = Field(default=(), exclude_if=lambda services: not services)
+
+    @property
+    def faults(self) -> tuple[SuggestedCause, ...]:
+        """The first cause, and the separate faults that are present at the same time. Alternatives are left out."""
+        return tuple(each for index, each in enumerate(self.suggestions) if index == 0 or each.is_simultaneous)
 
     @property
     def has_answer(self) -> bool:

@@ -453,6 +453,10 @@ class Settings(BaseSettings):
         ge=0,
         description="The maximum number of tokens to use in a day (UTC). It applies if the model's price is not known.",
     )
+    ai_text_in_messages: bool = Field(
+        default=False,
+        description="Whether notifications, the card and Slack may contain the model's own title and summary.",
+    )
     ai_practice: bool = Field(default=False, description="Whether practice incidents use AI services too.")
     ai_region: str = Field(
         default="",

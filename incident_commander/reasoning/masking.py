@@ -24,9 +24,13 @@ class Masks:
         """The original value that each placeholder stands for."""
         return {placeholder: value for value, placeholder in self._placeholders.items()}
 
+    def reserve(self, masked: str) -> None:
+        """Make sure that the placeholders in a text are not given to any other value."""
+        self._taken.update(_PLACEHOLDER.findall(masked))
+
     def mask(self, text: str) -> str:
         """Replace the secrets and personal data in a text with placeholders such as `[EMAIL_1]`."""
-        self._taken.update(_PLACEHOLDER.findall(text))
+        self.reserve(text)
         for kind, pattern in (*SECRETS, *LIKELY_SECRETS, *PERSONAL_DATA):
             text = pattern.sub(partial(self._masked, kind), text)
         return text

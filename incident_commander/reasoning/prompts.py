@@ -61,6 +61,11 @@ def instructions(task: ModelTask) -> str:
     return f"{words['preamble'].strip()}\n\n{words[task].strip()}"
 
 
+def request_text(name: str) -> str:
+    """Return a request that follows the data of a later question in a conversation."""
+    return _words()[name].strip()
+
+
 def marked(name: str, shown: str) -> str:
     """Wrap masked, untrusted text in a delimited block that the text cannot escape."""
     named = _inert(name).replace('"', "'")

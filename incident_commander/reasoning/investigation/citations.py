@@ -93,6 +93,11 @@ class Shown:
                 most_bytes -= len(blocks[index].encode()) + 1
         return "\n".join(block for _, block in sorted(blocks.items()))
 
+    def remember(self, shown: str) -> None:
+        """Add the data of an earlier question. The model may quote it, but it is no evidence of the present state."""
+        self.masks.reserve(shown)
+        self._sections.append(Section("an earlier question", html.unescape(shown).split("\n"), is_evidence=False))
+
     def check(self, quotes: Sequence[str], statement: str) -> Checked:
         """Check a claim's quotations, and the numbers and quoted words in `statement`, against what the model saw."""
         found = {

@@ -1,6 +1,7 @@
 """Asks a model for its conclusion about an incident, and checks the conclusion against what the model was shown."""
 
 import re
+from dataclasses import replace
 from functools import partial
 from typing import Annotated
 
@@ -9,11 +10,14 @@ from pydantic import BaseModel, BeforeValidator, Field
 from ...domain.base import ServiceName
 from ...domain.findings import FaultKind
 from ...domain.model_investigation import Citation, Conclusion, Confidence, Outcome, SuggestedCause
+from ..prompts import request_text
 from .citations import SHORTEST_QUOTE, Checked, Shown
 from .conversation import Participants, Question, Rejected, ask
 from .overview import Overview
 
 MOST_CAUSES = 3
+MAX_TITLE_LENGTH, MAX_SUMMARY_LENGTH = 120, 300
+"""The limits in characters, within which both fit into one notification."""
 _NAME = re.compile(r"(?!.*[.:].*/)[A-Za-z0-9][A-Za-z0-9._:/-]{1,99}")  # never a URL, because it appears in messages
 
 Answer = tuple[Conclusion, tuple[SuggestedCause, ...]]
@@ -29,19 +33,25 @@ class _Claim(BaseModel):
     explanation: str = Field(max_length=1200)
     component: str = Field(default="", max_length=200, description="where the problem starts; only for a cause")
     kind: Annotated[FaultKind, _Chosen] = "unknown"
+    link_to: str = Field(default="", max_length=200, description="only for a broken link: its other end")
+    simultaneous: bool = Field(default=False, description="true for a separate fault, false for an alternative")
     confidence: Annotated[Confidence, _Chosen]
 
 
 class _Form(BaseModel):
     findings: list[_Claim] = Field(min_length=1, max_length=MOST_CAUSES, description="the likeliest first")
     outcome: Annotated[Outcome, _Chosen]
-    check_next: str = Field(default="", max_length=600, description="what a person should check or do next")
+    title: str = Field(default="", max_length=MAX_TITLE_LENGTH, description="what is wrong, in at most ten words")
+    summary: str = Field(default="", max_length=MAX_SUMMARY_LENGTH, description="one plain sentence")
+    check_next: str = Field(default="", max_length=900, description="the steps that a person should take")
 
 
 async def conclude(participants: Participants, overview: Overview) -> Answer | None:
     """Return the model's conclusion and its causes, or None if it gave no answer that passed the checks."""
     accept = partial(_accept, overview)
     question = Question("investigate", "What caused this incident?", overview.sections, _Form, accept)
+    if participants.earlier:
+        question = replace(question, title="Does the conclusion still hold?", request=request_text("follow_up"))
     return await ask(participants, question)
 
 
@@ -49,8 +59,12 @@ def _accept(overview: Overview, form: _Form, shown: Shown) -> Answer:
     first, check_next = form.findings[0], form.check_next.strip()
     causes: dict[object, SuggestedCause] = {}
     for claim in form.findings if form.outcome == "cause" else ():
-        cause = _cause(claim, overview, shown).updated({"check_next": "" if causes else check_next})
+        cause = _cause(claim, overview, shown)
+        if not causes:
+            cause = cause.updated({"check_next": check_next, "is_simultaneous": False})
         causes.setdefault((cause.service, cause.fault), cause)
+    title, summary = " ".join(form.title.split()).rstrip("."), " ".join(form.summary.split())
+    _reject_invented(shown.check((), f"{title}\n{summary}"))
     if form.outcome == "cannot_tell" and not check_next:
         raise Rejected("The answer does not say in `check_next` what a person should check.")
     conclusion = Conclusion(
@@ -59,6 +73,8 @@ def _accept(overview: Overview, form: _Form, shown: Shown) -> Answer:
         explanation=first.explanation.strip(),
         citations=_checked(first, shown, needs_quotation=form.outcome != "cannot_tell").citations,
         check_next=check_next,
+        title=title,
+        summary=summary,
     )
     return conclusion, tuple(causes.values())
 
@@ -69,7 +85,9 @@ def _cause(claim: _Claim, overview: Overview, shown: Shown) -> SuggestedCause:
     if known is None and not (_NAME.fullmatch(named) and shown.mentions(named)):
         raise Rejected("The component is neither in the list of components nor a single name that occurs in the data.")
     service = known or ServiceName(named)
-    if not any(_concerns(each, service, overview) for each in checked.evidence):
+    link_to = _other_end(claim, service, overview, shown)
+    ends = (service, link_to) if link_to else (service,)
+    if not any(_concerns(each, end, overview) for each in checked.evidence for end in ends):
         raise Rejected(
             f"No quotation is evidence about {named}. Quote a metric, log message, object or change of that component, "
             "or of one that calls it or that it calls."
@@ -82,17 +100,36 @@ def _cause(claim: _Claim, overview: Overview, shown: Shown) -> SuggestedCause:
         citations=checked.citations,
         confidence=claim.confidence,
         is_monitored=known is not None,
+        link_to=link_to,
+        is_simultaneous=claim.simultaneous,
     )
+
+
+def _other_end(claim: _Claim, service: ServiceName, overview: Overview, shown: Shown) -> ServiceName | None:
+    """Return the component at the other end of a broken link, or None if the claim is not about a link."""
+    if not (named := claim.link_to.strip()):
+        return None
+    known = overview.names.get(shown.masks.unmask(named).lower())
+    if known is None:
+        raise Rejected(
+            "`link_to` is not in the list of components. If one end of the link has no telemetry, give that end as "
+            "`component`, and the other end as `link_to`."
+        )
+    return None if known == service else known
 
 
 def _checked(claim: _Claim, shown: Shown, *, needs_quotation: bool = True) -> Checked:
     checked = shown.check(claim.evidence, claim.explanation)
-    if checked.invented:
-        quoted = ", ".join(f'"{each[:100]}"' for each in checked.invented[:5])
-        raise Rejected(f"This is not in the data that was read: {quoted}.", checked.invented)
+    _reject_invented(checked)
     if needs_quotation and not checked.citations:
         raise Rejected(f"The claim has no quotation of at least {SHORTEST_QUOTE} characters.")
     return checked
+
+
+def _reject_invented(checked: Checked) -> None:
+    if checked.invented:
+        quoted = ", ".join(f'"{each[:100]}"' for each in checked.invented[:5])
+        raise Rejected(f"This is not in the data that was read: {quoted}.", checked.invented)
 
 
 def _concerns(cited: Citation, service: ServiceName, overview: Overview) -> bool:

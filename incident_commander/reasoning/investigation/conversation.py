@@ -23,6 +23,7 @@ from ..models import ModelTask
 from ..prompts import instructions
 from .citations import Section, Shown, printable
 from .tools import Tool, ToolError, mistake
+from .transcript import AnsweredQuestion, as_messages, shortened
 from .turns import ToolResult, Turns
 
 A = TypeVar("A", bound=BaseModel)
@@ -102,6 +103,7 @@ class Question(Generic[A, T]):
         accept: A function that checks an answer against what the model was shown, and converts it. The function raises
             Rejected if the check fails.
         on_answer: A callback that receives the answer while it is streamed. See `TurnRequest`.
+        request: Our own instructions for this question, which follow its data. They must contain no untrusted text.
     """
 
     task: ModelTask
@@ -110,11 +112,17 @@ class Question(Generic[A, T]):
     form: type[A]
     accept: Callable[[A, Shown], T]
     on_answer: Callable[[str, Shown], None] | None = None
+    request: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Participants:
-    """What a conversation needs besides its question. `note` receives each step as it happens."""
+    """What a conversation needs besides its question.
+
+    Attributes:
+        note: A callback that receives each step as it happens.
+        earlier: The questions that the model has already answered in this conversation, oldest first.
+    """
 
     chat: Chat
     asked: Asked
@@ -122,6 +130,7 @@ class Participants:
     allowance: Allowance
     note: Callable[[Step], Awaitable[None]]
     masks: Masks = field(default_factory=Masks)
+    earlier: Sequence[AnsweredQuestion] = ()
 
 
 async def ask(participants: Participants, question: Question[A, T]) -> T | None:
@@ -158,6 +167,7 @@ class _Conversation(Generic[A, T]):
             "inputSchema": {"json": inlined(question.form.model_json_schema())},
         }
         self.specifications = [answer]
+        self._earlier: list[JsonObject] = []
         self._tools: dict[str, Tool] = {}
         for tool in participants.tools:  # A small context has room for few tools, or for none.
             if self._free_bytes(0) - len(json.dumps(tool.specification)) >= 2 * MOST_RESULT_BYTES:
@@ -172,14 +182,15 @@ class _Conversation(Generic[A, T]):
         """Return the first message for the model, or an empty string if the message cannot be sent."""
         # A small context or a small allowance gets a shorter opening, so that there is room for some tool calls.
         affordable = max(LEAST_OPENING_BYTES, self._with.allowance.tokens // 4)
-        room = min(MOST_OPENING_BYTES, affordable, self._free_bytes(0) * 2 // 3)
+        earlier_bytes = self._recall(min(affordable, self._free_bytes(0) // 3))
+        room = min(MOST_OPENING_BYTES, affordable, self._free_bytes(earlier_bytes) * 2 // 3)
         if room < LEAST_OPENING_BYTES:
             self._with.allowance.spent = (
                 f"The model's context of {self._context_tokens:,} tokens is too small. It needs at least 4,096."
             )
             return ""
-        opening = self._shown.show(self._question.sections, room)
-        if not self._with.allowance.allows(self._most_tokens(len(json.dumps(opening)))):
+        opening = f"{self._shown.show(self._question.sections, room)}\n\n{self._question.request}".rstrip()
+        if not self._with.allowance.allows(self._most_tokens(earlier_bytes + len(json.dumps(opening)))):
             return ""
         await self._with.note(Step(kind="question", title=self._question.title, text=opening))
         return opening
@@ -187,6 +198,7 @@ class _Conversation(Generic[A, T]):
     async def turn(self, messages: Sequence[JsonObject]) -> Turn:
         """Return the model's next turn, or an empty turn if the conversation has ended."""
         allowance = self._with.allowance
+        messages = [*self._earlier, *messages]
         self._message_bytes = len(json.dumps(messages, ensure_ascii=False).encode())
         most_tokens = self._most_tokens(self._message_bytes)
         has_turns = self._turns < MOST_TURNS + MOST_ATTEMPTS and self._attempts < MOST_ATTEMPTS
@@ -220,6 +232,14 @@ class _Conversation(Generic[A, T]):
             return ToolResult("The conversation is over.", refused=True)
         arguments = with_texts(arguments, printable)
         return await (self._answer(arguments) if name == ANSWER else self._call(self._tools[name], arguments))
+
+    def _recall(self, max_bytes: int) -> int:
+        """Put as much of the earlier questions as fits in front of this one. Return their size in bytes."""
+        earlier = shortened(self._with.earlier, max_bytes)
+        for question in earlier:
+            self._shown.remember(question.data)
+        self._earlier = as_messages(earlier)
+        return len(json.dumps(self._earlier, ensure_ascii=False).encode()) if earlier else 0
 
     async def _count(self, answered: Answered[Turn], most_tokens: int) -> None:
         is_last = self._turns == MOST_TURNS + MOST_ATTEMPTS
