@@ -149,6 +149,7 @@ class ActionSpec(Value):
         on: How the action is run on each type of AWS resource that supports it.
         approval_only: Whether it always needs approval, even though it can be undone.
         cure_only: Whether it is proposed only as the cure for an AWS defect, so that nobody can choose its arguments.
+        never_by_model: Whether a language model may never propose it. The agents and people still can.
         works_around: Whether the action only works around the fault, so that the target's own alerts may keep firing.
         patches: The Kubernetes resources that it patches.
         any_workload: Whether the action applies to every Kubernetes workload, even if its kind is not in
@@ -176,6 +177,7 @@ class ActionSpec(Value):
     on: dict[ResourceType, Means] = {}
     approval_only: bool = False
     cure_only: bool = False
+    never_by_model: bool = False
     works_around: bool = False
     patches: tuple[str, ...] = ()
     any_workload: bool = False
