@@ -10,6 +10,7 @@ from ..consensus.keys import GivenKeys, Keyring, key_source
 from ..consensus.rule import rule
 from ..domain.ballot import Certificate, QuorumRule
 from ..domain.incident import Incident
+from ..domain.message_text import MessageText
 from ..domain.plan import Plan
 from ..domain.settings import Settings
 from ..extensions.loading import load_all
@@ -32,6 +33,7 @@ class Foundation:
     Attributes:
         analysts: The worker processes in which the agents run.
         judges: The worker process that scores practice runs, repeats votes and forecasts risks.
+        message_text: Whether notifications, the card and Slack may contain a model's own words.
     """
 
     settings: Settings
@@ -43,6 +45,7 @@ class Foundation:
     analysts: Workers
     judges: Workers
     voters: Voters
+    message_text: MessageText
 
     @property
     def page(self) -> str:
@@ -71,6 +74,7 @@ def build_foundation(settings: Settings, *, awaited: bool) -> Foundation:
         analysts=analysts,
         judges=Workers(1, idle_seconds=JUDGES_REST_SECONDS, patient=not awaited),
         voters=_voters(settings, analysts),
+        message_text=MessageText(may_quote_model=settings.ai_text_in_messages),
     )
 
 
