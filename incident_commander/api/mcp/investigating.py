@@ -18,10 +18,11 @@ from ...domain.reasoning import Asked
 from ...domain.settings import Settings
 from ...reasoning.investigation import tools as own
 from ...reasoning.investigation.citations import Section, Shown
-from ...reasoning.investigation.conversation import MOST_OPENING_BYTES, MOST_RESULT_BYTES, TOOL_SECONDS
+from ...reasoning.investigation.conversation import TOOL_SECONDS
 from ...reasoning.investigation.overview import Overview
 from ...reasoning.investigation.query_tool import Query
 from ...reasoning.investigation.runbooks.search import Search
+from ...reasoning.investigation.sizing import MOST_OPENING_BYTES, MOST_RESULT_BYTES
 from ...reasoning.investigation.team_knowledge import Knowledge, TeamKnowledge
 from ...reasoning.investigation.telemetry_tools import READERS
 from ...reasoning.masking import Masks

@@ -6,7 +6,6 @@ The number of turns, the tokens and the time are limited.
 import asyncio
 import json
 import logging
-import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Generic, TypeVar
@@ -21,7 +20,9 @@ from ..converse import inlined, with_texts
 from ..masking import Masks
 from ..models import ModelTask
 from ..prompts import instructions
+from .allowance import Allowance as Allowance
 from .citations import Section, Shown, printable
+from .sizing import LEAST_OPENING_BYTES, MOST_OPENING_BYTES, MOST_RESULT_BYTES, Sizing
 from .tools import Tool, ToolError, mistake
 from .transcript import AnsweredQuestion, as_messages, shortened
 from .turns import ToolResult, Turns
@@ -34,51 +35,9 @@ MOST_TURNS = 12
 MOST_ATTEMPTS = 3
 """The number of answers that a model may give. It may call tools again to correct a rejected answer."""
 MOST_TOOL_CALLS = 30
-MOST_OPENING_BYTES, LEAST_OPENING_BYTES, MOST_RESULT_BYTES = 22_000, 1_000, 3_500
-MOST_ANSWER_TOKENS = 4_000
-"""The maximum length of one turn of the model, which includes its thinking."""
 TOOL_SECONDS = 20.0
-_DATA_BYTES_PER_TOKEN, _ENGLISH_BYTES_PER_TOKEN = 2, 3
-"""Conservative estimates of the bytes per token in telemetry data and in English text.
-
-English has about four bytes per token. Log lines with IDs and numbers have fewer.
-"""
-_TEMPLATE_TOKENS = 250
-"""The tokens that a provider adds to a request to describe its tools."""
 
 log = logging.getLogger(__name__)
-
-
-@dataclass(slots=True)
-class Allowance:
-    """The remaining tokens and time for an investigation, or of an answer to a person.
-
-    Attributes:
-        spent: A sentence that explains why the allowance is used up. It is empty while some allowance remains.
-    """
-
-    tokens: int
-    seconds: float
-    clock: Callable[[], float] = time.monotonic
-    spent: str = ""
-    used_tokens: int = 0
-    _began: float = field(init=False)
-
-    def __post_init__(self) -> None:
-        self._began = self.clock()
-
-    @property
-    def seconds_left(self) -> float:
-        """The seconds until the time limit is reached."""
-        return self._began + self.seconds - self.clock()
-
-    def allows(self, tokens: int) -> bool:
-        """Return whether the remaining allowance permits a call that uses up to this many tokens."""
-        if not self.spent and self.seconds_left <= 0:
-            self.spent = f"The time limit of {self.seconds:g} seconds was reached."
-        elif not self.spent and self.used_tokens + tokens > self.tokens:
-            self.spent = f"The limit of {self.tokens:,} tokens was reached."
-        return not self.spent
 
 
 class Rejected(Exception):
@@ -157,22 +116,18 @@ class _Conversation(Generic[A, T]):
     """One conversation with a model. It implements `Turns`."""
 
     def __init__(self, participants: Participants, question: Question[A, T], context_tokens: int) -> None:
-        self._with, self._question, self._context_tokens = participants, question, context_tokens
+        self._with, self._question = participants, question
         self._shown = Shown(participants.masks)
         self._system = instructions(question.task)
-        self._answer_tokens = min(MOST_ANSWER_TOKENS, context_tokens // 4)
         answer: JsonObject = {
             "name": ANSWER,
             "description": "Give your answer.",
             "inputSchema": {"json": inlined(question.form.model_json_schema())},
         }
-        self.specifications = [answer]
+        self._sizing = Sizing(context_tokens, self._system, answer)
+        self._tools = {tool.name: tool for tool in participants.tools if self._sizing.add_tool(tool.specification)}
+        self.specifications = self._sizing.specifications
         self._earlier: list[JsonObject] = []
-        self._tools: dict[str, Tool] = {}
-        for tool in participants.tools:  # A small context has room for few tools, or for none.
-            if self._free_bytes(0) - len(json.dumps(tool.specification)) >= 2 * MOST_RESULT_BYTES:
-                self._tools[tool.name] = tool
-                self.specifications.append(tool.specification)
         self._calls: set[str] = set()
         self._turns = self._attempts = self._message_bytes = 0
         self.is_over = self._may_look = self._has_talked = False
@@ -182,15 +137,15 @@ class _Conversation(Generic[A, T]):
         """Return the first message for the model, or an empty string if the message cannot be sent."""
         # A small context or a small allowance gets a shorter opening, so that there is room for some tool calls.
         affordable = max(LEAST_OPENING_BYTES, self._with.allowance.tokens // 4)
-        earlier_bytes = self._recall(min(affordable, self._free_bytes(0) // 3))
-        room = min(MOST_OPENING_BYTES, affordable, self._free_bytes(earlier_bytes) * 2 // 3)
+        earlier_bytes = self._recall(min(affordable, self._sizing.free_bytes(0) // 3))
+        room = min(MOST_OPENING_BYTES, affordable, self._sizing.free_bytes(earlier_bytes) * 2 // 3)
         if room < LEAST_OPENING_BYTES:
             self._with.allowance.spent = (
-                f"The model's context of {self._context_tokens:,} tokens is too small. It needs at least 4,096."
+                f"The model's context of {self._sizing.context_tokens:,} tokens is too small. It needs at least 4,096."
             )
             return ""
         opening = f"{self._shown.show(self._question.sections, room)}\n\n{self._question.request}".rstrip()
-        if not self._with.allowance.allows(self._most_tokens(earlier_bytes + len(json.dumps(opening)))):
+        if not self._with.allowance.allows(self._sizing.most_tokens(earlier_bytes + len(json.dumps(opening)))):
             return ""
         await self._with.note(Step(kind="question", title=self._question.title, text=opening))
         return opening
@@ -200,9 +155,14 @@ class _Conversation(Generic[A, T]):
         allowance = self._with.allowance
         messages = [*self._earlier, *messages]
         self._message_bytes = len(json.dumps(messages, ensure_ascii=False).encode())
-        most_tokens = self._most_tokens(self._message_bytes)
+        most_tokens = self._sizing.most_tokens(self._message_bytes)
         has_turns = self._turns < MOST_TURNS + MOST_ATTEMPTS and self._attempts < MOST_ATTEMPTS
-        if self.is_over or not has_turns or most_tokens > self._context_tokens or not allowance.allows(most_tokens):
+        if (
+            self.is_over
+            or not has_turns
+            or most_tokens > self._sizing.context_tokens
+            or not allowance.allows(most_tokens)
+        ):
             self.is_over = True
             return Turn()
         is_late = allowance.seconds_left < 2 * (allowance.seconds - allowance.seconds_left) / max(1, self._turns)
@@ -215,7 +175,7 @@ class _Conversation(Generic[A, T]):
             system=self._system,
             messages=messages,
             tools=self.specifications,
-            max_tokens=self._answer_tokens,
+            max_tokens=self._sizing.answer_tokens,
             seconds=allowance.seconds_left,
             must_use="" if self._may_look and self._has_room() else ANSWER,
             on_answer=None if on_answer is None else lambda text: on_answer(text, self._shown),
@@ -289,7 +249,7 @@ class _Conversation(Generic[A, T]):
         else:
             echo = " ".join(_texts_in(arguments)) if tool.is_external else ""
             section = replace(section, name=f"{section.name}, from {call[:300]}", echo=echo)
-            room = min(MOST_RESULT_BYTES, self._free_bytes(self._message_bytes) // 2)
+            room = min(MOST_RESULT_BYTES, self._sizing.free_bytes(self._message_bytes) // 2)
             result = ToolResult(self._shown.show([section], room) or "Nothing was found.")
         self._message_bytes += len(call.encode()) + len(json.dumps(result.text, ensure_ascii=False).encode())
         await self._with.note(Step(kind="tool", title=call[:1000], text=result.text))
@@ -311,15 +271,10 @@ class _Conversation(Generic[A, T]):
             raise ToolError(f"The tool failed with {type(error).__name__}.") from error
 
     def _has_room(self) -> bool:
-        return len(self._calls) < MOST_TOOL_CALLS and self._free_bytes(self._message_bytes) >= 2 * LEAST_OPENING_BYTES
-
-    def _most_tokens(self, message_bytes: int) -> int:
-        """Return an upper estimate of the number of tokens for a request and its answer."""
-        fixed = (len(self._system) + len(json.dumps(self.specifications))) // _ENGLISH_BYTES_PER_TOKEN
-        return _TEMPLATE_TOKENS + fixed + message_bytes // _DATA_BYTES_PER_TOKEN + self._answer_tokens
-
-    def _free_bytes(self, message_bytes: int) -> int:
-        return (self._context_tokens - self._most_tokens(message_bytes)) * _DATA_BYTES_PER_TOKEN
+        return (
+            len(self._calls) < MOST_TOOL_CALLS
+            and self._sizing.free_bytes(self._message_bytes) >= 2 * LEAST_OPENING_BYTES
+        )
 
 
 def _texts_in(part: JsonValue) -> list[str]:

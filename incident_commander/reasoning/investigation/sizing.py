@@ -1,0 +1,46 @@
+"""Estimates the size of a conversation in tokens, and divides a model's context between its parts."""
+
+import json
+
+from ...domain.base import JsonObject
+
+MOST_OPENING_BYTES, LEAST_OPENING_BYTES, MOST_RESULT_BYTES = 22_000, 1_000, 3_500
+MOST_ANSWER_TOKENS = 4_000
+"""The maximum length of one turn of the model, which includes its thinking."""
+_DATA_BYTES_PER_TOKEN, _ENGLISH_BYTES_PER_TOKEN = 2, 3
+"""Conservative estimates of the bytes per token in telemetry data and in English text.
+
+English has about four bytes per token. Log lines with IDs and numbers have fewer.
+"""
+_TEMPLATE_TOKENS = 250
+"""The tokens that a provider adds to a request to describe its tools."""
+
+
+class Sizing:
+    """The room in a model's context, beside the instructions, the tools and the model's next turn.
+
+    Attributes:
+        specifications: The tools that every request describes.
+        answer_tokens: The room that is kept free for the model's next turn.
+    """
+
+    def __init__(self, context_tokens: int, system: str, answer_tool: JsonObject) -> None:
+        self.context_tokens, self._system = context_tokens, system
+        self.specifications = [answer_tool]
+        self.answer_tokens = min(MOST_ANSWER_TOKENS, context_tokens // 4)
+
+    def add_tool(self, specification: JsonObject) -> bool:
+        """Add a tool if that leaves room for two results, and return whether it was added."""
+        fits = self.free_bytes(0) - len(json.dumps(specification)) >= 2 * MOST_RESULT_BYTES
+        if fits:
+            self.specifications.append(specification)
+        return fits
+
+    def most_tokens(self, message_bytes: int) -> int:
+        """Return an upper estimate of the number of tokens for a request and its answer."""
+        fixed = (len(self._system) + len(json.dumps(self.specifications))) // _ENGLISH_BYTES_PER_TOKEN
+        return _TEMPLATE_TOKENS + fixed + message_bytes // _DATA_BYTES_PER_TOKEN + self.answer_tokens
+
+    def free_bytes(self, message_bytes: int) -> int:
+        """Return how much data can be added to messages of this size."""
+        return (self.context_tokens - self.most_tokens(message_bytes)) * _DATA_BYTES_PER_TOKEN
