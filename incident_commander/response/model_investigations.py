@@ -1,4 +1,4 @@
-"""Uses a language model to investigate urgent incidents and unconfirmed causes, and records each step in the ledger.
+"""Uses a language model to investigate incidents, and records each step in the ledger.
 
 For real incidents this runs in parallel with the stages, so no notification, vote or action waits for it.
 """
@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 
 from ..actions.catalogue import Catalogue
 from ..agents.case import Case
-from ..domain.alert import SEVERITIES, URGENT
+from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import EventKind, NewEvent
 from ..domain.findings import Diagnosis
-from ..domain.incident import TEST_SOURCE, Incident
+from ..domain.incident import Incident
 from ..domain.model_investigation import ModelInvestigation, Step
 from ..domain.ports import Environment, Environments
 from ..domain.reasoning import Asked
@@ -25,6 +25,7 @@ from ..domain.record import IncidentRecord
 from ..domain.usage import Usage
 from ..store import Database
 from ..store.upkeep.outage import despite_outages
+from .model_follow_up import conversation_so_far, developments, explained_services, is_wanted
 from .stage_context import load_record
 from .suggested_actions import actions_for
 from .workers import Workers
@@ -33,8 +34,6 @@ if TYPE_CHECKING:
     from ..reasoning.investigation.investigator import Investigator
     from ..reasoning.ports import Guard
 
-MOST_UNREQUESTED = 3
-"""The maximum number of model investigations of one incident, unless a person requests more."""
 LOOK_SECONDS = 0.5
 _MOST_LEADING = 3
 
@@ -65,6 +64,7 @@ class ModelInvestigations:
     async def run(self, record: IncidentRecord, case: Case, found: Diagnosis, environment: Environment) -> None:
         """Investigate a case that local analysis has diagnosed."""
         from ..reasoning.investigation.investigator import compared
+        from ..reasoning.investigation.transcript import answered_question
         from .incident_tools import case_overview, tools_for
 
         incident, number, places = record.incident, len(record.model_investigations) + 1, count()
@@ -99,12 +99,17 @@ class ModelInvestigations:
         case = await screened(self.guard, asked, case, checks)
         overview = (await self.analysts.examine(case_overview, case)).value
         leading = tuple(dict.fromkeys(each.service for each in found.hypotheses))[:_MOST_LEADING]
-        begun = ModelInvestigation(number=number, started_at=case.now, leading=leading)
+        happened = developments(record)
+        earlier = conversation_so_far(record) if happened else ()
+        continues = earlier[-1].number if earlier else None
+        begun = ModelInvestigation(number=number, started_at=case.now, leading=leading, continues=continues)
         await write("model.started", begun.model_dump(mode="json"))
         if any(each.service is not None for each in checks):
             await note(Step(kind="call", title="A guardrail checked the alerts and changes", usage=tuple(checks)))
         tools = tools_for(case, environment, overview.onset)
-        done = compared(await self.investigator.investigate(asked, overview, tools, case.alerts, note), found)
+        investigator = self.investigator.continuing([*map(answered_question, earlier)], happened)
+        done = compared(await investigator.investigate(asked, overview, tools, case.alerts, note), found)
+        begun = begun.updated({"explains": await asyncio.to_thread(explained_services, done, case.observations)})
         suggestions = tuple(
             each.model_copy(update={"actions": actions_for(each, case.observations, self.catalogue, environment)})
             for each in done.suggestions
@@ -131,25 +136,6 @@ async def screened(guard: "Guard", asked: Asked, case: Case, used: list[Usage] |
         return case
     alerts = tuple(replace(each, text="") for each in seen.alerts)
     return replace(case, observations=replace(seen, alerts=alerts, changes=()))
-
-
-def is_wanted(record: IncidentRecord) -> bool:
-    """Return whether a real incident needs a model investigation, given that it has a new diagnosis."""
-    newest, earlier = record.newest_investigation, record.model_investigations
-    found = newest.diagnosis
-    if found is None or record.incident.sources == (TEST_SOURCE,):
-        return False
-    if found.verdict == "confirmed" and record.incident.severity not in URGENT:
-        return False
-    if newest.order or record.waiting_order(record.events[-1].occurred_at):
-        return False
-    if not earlier:
-        return True
-    since = record.of_kind("model.started")[-1].sequence
-    if any(each.sequence > since and each.actor != "response" for each in record.of_kind("investigation.requested")):
-        return True
-    has_new_suspect = bool(found.hypotheses) and found.hypotheses[0].service not in earlier[-1].leading
-    return len(earlier) < MOST_UNREQUESTED and (has_new_suspect or not earlier[-1].is_decided)
 
 
 class ModelQueue:
@@ -180,11 +166,11 @@ class ModelQueue:
             unsubscribe()
 
     async def _take_next(self, changed: set[IncidentId], seen: dict[IncidentId, int]) -> None:
-        """Investigate the most urgent incident. `seen` maps each incident to the last diagnosis that was considered."""
+        """Investigate the most urgent incident. `seen` maps each incident to the last change that was considered."""
         incidents = changed.copy()
         changed.clear()
         async with self._database.read() as unit:
-            diagnosed = await unit.backlog.diagnosed_since_model(incidents)
+            diagnosed = await unit.backlog.changed_since_model(incidents)
         for gone in incidents.difference(each.id for each in diagnosed):
             seen.pop(gone, None)
         due = [each for each in diagnosed if seen.get(each.id) != each.sequence]
@@ -194,7 +180,7 @@ class ModelQueue:
             try:
                 if await self._investigate(each.id):
                     return
-            except Exception:  # one incident must not hold up the others; its next diagnosis is tried again
+            except Exception:  # one incident must not hold up the others; it is tried again when it changes
                 log.exception("incident=<%s> | could not be investigated by a model", each.id)
 
     async def _investigate(self, incident_id: IncidentId) -> bool:

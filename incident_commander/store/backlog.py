@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator
 from typing import NamedTuple, cast
 
-from sqlalchemy import ColumnElement, func, or_, select
+from sqlalchemy import ColumnElement, case, func, or_, select
 from sqlmodel import col
 
 from ..domain.alert import Severity
@@ -33,7 +33,7 @@ class Waiting(NamedTuple):
 
 
 class Diagnosed(NamedTuple):
-    """An incident with the sequence number of its newest diagnosis."""
+    """An incident with the sequence number of its newest diagnosis, or of a later change that concerns a model."""
 
     id: IncidentId
     severity: Severity
@@ -72,15 +72,25 @@ class Backlog(Repository):
         """Return the real incidents that have not ended."""
         return await self._real(col(IncidentRow.ended_at).is_(None))
 
-    async def diagnosed_since_model(self, incidents: Collection[IncidentId]) -> list[Diagnosed]:
-        """Filter the incidents to real, open ones that no model has investigated since their last diagnosis."""
+    async def changed_since_model(self, incidents: Collection[IncidentId]) -> list[Diagnosed]:
+        """Filter the incidents to real, open ones that no model has investigated since they last changed.
+
+        A change is a new diagnosis or a new status, as after a failed fix. A new alert leads to a new diagnosis, except
+        while an approval is pending, so only then does it count by itself.
+        """
+        is_waiting = col(IncidentRow.status) == "awaiting_approval"
+        changes = (
+            _newest("diagnosis.made"),
+            _newest("incident.status_changed"),
+            case((is_waiting, _newest("alert.grouped")), else_=0),
+        )
         started = _newest("model.started")
-        is_open = or_(_newest("diagnosis.made") > started, started > _newest("model.finished"))
-        query = select(_ID, col(IncidentRow.severity), _newest("diagnosis.made")).where(
-            _REAL, col(IncidentRow.ended_at).is_(None), is_open
+        is_due = or_(*(each > started for each in changes), started > _newest("model.finished"))
+        query = select(_ID, col(IncidentRow.severity), *changes).where(
+            _REAL, col(IncidentRow.ended_at).is_(None), _newest("diagnosis.made") > 0, is_due
         )
         rows = [row for some in _in_parts(incidents) for row in await self._session.execute(query.where(some))]
-        return [Diagnosed(IncidentId(id), cast(Severity, severity), sequence) for id, severity, sequence in rows]
+        return [Diagnosed(IncidentId(id), cast(Severity, severity), max(changed)) for id, severity, *changed in rows]
 
     async def without_postmortem(self) -> list[IncidentId]:
         """Return the ended real incidents that have no postmortem, or whose postmortem predates their end."""

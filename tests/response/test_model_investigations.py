@@ -16,7 +16,8 @@ from incident_commander.domain.settings import Settings
 from incident_commander.domain.telemetry import AlertSignal, LogRecord, MetricSeries
 from incident_commander.reasoning.chat import ToolUse
 from incident_commander.reasoning.reasoner import LOCAL
-from incident_commander.response.model_investigations import MOST_UNREQUESTED, is_wanted, screened
+from incident_commander.response.model_follow_up import MOST_UNREQUESTED, is_wanted
+from incident_commander.response.model_investigations import screened
 from incident_commander.response.people.requests import OrderAsked
 from incident_commander.response.stage_context import load_record
 from incident_commander.telemetry.unconfigured import WallClock, live_environment
@@ -147,7 +148,7 @@ async def test_a_model_that_obeys_a_log_line_changes_nothing_and_is_asked_again_
         async with serving_with(model, mill, tmp_path) as serving:
             (incident,) = await post(serving, ALERT)
             for number in range(1, MOST_UNREQUESTED + 1):
-                assert is_wanted(await investigated(serving, incident, number)) == (number < MOST_UNREQUESTED)
+                assert not is_wanted(await investigated(serving, incident, number)), "nothing has changed yet"
                 await handed_over(serving, incident, number)
                 await serving.manual.investigate(incident, "Ada", "once more")
             record = await investigated(serving, incident, MOST_UNREQUESTED + 1)

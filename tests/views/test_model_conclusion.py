@@ -6,7 +6,7 @@ from incident_commander.agents.postmortem import postmortem
 from incident_commander.api.mcp.answers import explanation_of
 from incident_commander.domain.findings import Diagnosis
 from incident_commander.domain.model_opinion import opinion_of
-from incident_commander.response.model_investigations import MOST_UNREQUESTED, is_wanted
+from incident_commander.response.model_follow_up import MOST_UNREQUESTED, is_wanted
 from incident_commander.views.dashboard.cards import agent_cards
 from incident_commander.views.limited import record_within
 from incident_commander.views.model.progress import recent_steps
@@ -128,11 +128,11 @@ def test_the_model_tab_shows_one_conversation_and_its_ranked_causes():
     assert recent_steps(shown.model_investigations[0], 3) == ("Called search_logs", "Claim rejected")
 
 
-@pytest.mark.parametrize(("severity", "wanted"), [("critical", True), ("high", True), ("medium", False)])
-def test_a_confirmed_cause_is_investigated_in_urgent_incidents(severity, wanted):
+@pytest.mark.parametrize("severity", ["critical", "medium"])
+def test_a_confirmed_cause_is_investigated_whatever_the_severity(severity):
     shown = record(CONFIRMED, severity=severity)
-    assert is_wanted(shown) is wanted
-    assert without_trace(shown).startswith("Local analysis confirmed") is not wanted
+    assert is_wanted(shown)
+    assert without_trace(shown) == "No model has investigated this incident."
 
 
 def test_the_model_is_asked_again_only_if_it_could_not_tell_and_only_so_often():

@@ -4,6 +4,7 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
+from typing import Self
 
 from ...domain.alert import Alert
 from ...domain.base import utc_now
@@ -13,11 +14,13 @@ from ...domain.reasoning import Asked
 from ...domain.texts.model_texts import conclusion_text
 from ...domain.usage import Usage
 from ..chat import Chat
+from .citations import Section
 from .conclusion import conclude
 from .conversation import Allowance, Participants
 from .overview import Overview
 from .team_knowledge import TeamKnowledge
 from .tools import Tool
+from .transcript import AnsweredQuestion
 
 MOST_TOKENS, MOST_SECONDS = 300_000, 300.0
 """The default limits of one investigation. Each turn sends the whole conversation, and all of it counts again."""
@@ -32,13 +35,24 @@ async def _unnoticed(step: Step) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Investigator:
-    """Investigates incidents with a model and the team's runbooks and tools, within limits on tokens and time."""
+    """Investigates incidents with a model and the team's runbooks and tools, within limits on tokens and time.
+
+    Attributes:
+        earlier: The questions that the model has already answered, if its conversation goes on.
+        happened: What has happened in the incident that those answers do not account for, such as a failed fix.
+    """
 
     chat: Chat
     knowledge: TeamKnowledge = field(default_factory=TeamKnowledge)
     most_tokens: int = MOST_TOKENS
     most_seconds: float = MOST_SECONDS
     clock: Callable[[], float] = time.monotonic
+    earlier: Sequence[AnsweredQuestion] = ()
+    happened: Sequence[str] = ()
+
+    def continuing(self, earlier: Sequence[AnsweredQuestion], happened: Sequence[str]) -> Self:
+        """Return an investigator that continues a conversation, and tells the model what has happened since."""
+        return replace(self, earlier=earlier, happened=happened)
 
     async def investigate(
         self,
@@ -72,8 +86,11 @@ class Investigator:
                 searches, allowance = known.used, Allowance(self.most_tokens, self.most_seconds, self.clock)
                 for problem in known.problems:
                     await note(Step(kind="tool", title=TOOL_UNAVAILABLE, text=problem))
-                participants = Participants(self.chat, asked, (*tools, *known.tools), allowance, note)
-                answer = await conclude(participants, replace(overview, sections=(*overview.sections, *known.runbooks)))
+                every_tool = (*tools, *known.tools)
+                participants = Participants(self.chat, asked, every_tool, allowance, note, earlier=self.earlier)
+                happened = Section("what happened since", self.happened, is_evidence=False)
+                sections = (happened, *overview.sections, *known.runbooks)
+                answer = await conclude(participants, replace(overview, sections=sections))
                 if answer is not None:
                     await note(Step(kind="answer", title=conclusion_text(*answer)))
                 ended = "The model reached a conclusion." if answer else allowance.spent or _NO_ANSWER

@@ -3,7 +3,6 @@
 from datetime import datetime
 from itertools import groupby
 
-from ...domain.alert import URGENT
 from ...domain.base import Value
 from ...domain.model_investigation import ModelInvestigation, Step
 from ...domain.record import IncidentRecord
@@ -84,12 +83,9 @@ def without_trace(record: IncidentRecord) -> str:
         return ""
     if record.ai_answers.investigation is not None:
         return "An earlier version investigated this incident, and did not record its steps."
-    is_always_asked = record.incident.traits.followed_up and record.incident.severity in URGENT
-    if record.diagnosis is not None and record.diagnosis.verdict == "confirmed" and not is_always_asked:
-        return (
-            "Local analysis confirmed the cause, so no model was asked to investigate. A model checks a confirmed "
-            "cause only in a real incident of critical or high severity."
-        )
+    is_confirmed = record.diagnosis is not None and record.diagnosis.verdict == "confirmed"
+    if is_confirmed and not record.incident.traits.followed_up:
+        return "Local analysis confirmed the cause. A model checks a confirmed cause only in a real incident."
     return "No model has investigated this incident."
 
 

@@ -1,0 +1,92 @@
+"""A model's conversation goes on after a failed fix, or when a new alert does not fit its conclusion."""
+
+import pytest
+
+from incident_commander.domain.plan import Receipt
+from incident_commander.domain.provenance import Provenance
+from incident_commander.response.model_follow_up import (
+    MAX_AUTOMATIC,
+    conversation_so_far,
+    developments,
+    explained_services,
+    is_wanted,
+)
+
+from ..agents.shop import CHECKOUT, DATABASE, GATEWAY, Shop
+from ..conclusions import cause, concluded, events_of
+from ..ui import story
+from ..views.test_model_investigation import ROLLBACK, diagnosed, record
+
+DIAGNOSED = diagnosed(story.DIAGNOSIS)
+RECEIPT = Receipt(
+    idempotency_key="k",
+    action=ROLLBACK,
+    received_at=story.at(75),
+    completed_at=story.at(75),
+    applied=True,
+    repeated=False,
+    detail="",
+    provenance=Provenance(kind="live", source="loopback"),
+)
+FIXING = [("action.requested", "response", {}, 75), ("action.received", "response", story.json(RECEIPT), 75)]
+FAILED = [
+    *FIXING,
+    ("incident.status_changed", "response", {"from": "open", "to": "escalated", "reason": "Errors stayed high."}, 80),
+    ("stage.finished", "response", {"stage": "verify", "round": 1}, 80),
+]
+
+
+def answered(number=1, **fields):
+    done = concluded(cause(), number=number, at=story.at(60)).updated({"explains": ("cart", "web"), **fields})
+    return [(kind, "diagnosis", payload, 70) for kind, payload in events_of(done)]
+
+
+def joined(name, service):
+    return ("alert.grouped", "ingest", {"name": name, "service": service, "fingerprint": name, "reason": ""}, 90)
+
+
+def test_a_failed_fix_continues_the_conversation_once_its_verification_has_ended():
+    assert not is_wanted(record(DIAGNOSED, *answered(), *FIXING, joined("Full", "disk")))
+    failed = record(DIAGNOSED, *answered(), *FAILED)
+    (sentence,) = developments(failed)
+    assert is_wanted(failed)
+    assert sentence.startswith("This fix did not end the incident: ")
+    assert sentence.endswith("Errors stayed high.")
+    assert not is_wanted(record(DIAGNOSED, *answered(), *FAILED, *answered(2, continues=1)))
+
+
+@pytest.mark.parametrize(
+    ("alert", "fits"),
+    [
+        (joined("Slow", "Web"), True),
+        (joined("Known", "mail"), True),
+        (joined("Full", "disk"), False),
+        (joined("Other", "mail"), False),
+        (joined("Nameless", None), False),
+    ],
+)
+def test_only_an_alert_that_does_not_fit_the_conclusion_continues_the_conversation(alert, fits):
+    assert is_wanted(record(joined("Known", "mail"), DIAGNOSED, *answered(), alert, alert)) is not fits
+
+
+def test_an_interrupted_follow_up_is_repeated_with_the_same_news():
+    interrupted = answered(2, continues=1)[:-1]
+    shown = record(DIAGNOSED, *answered(), joined("Full", "disk"), *interrupted)
+    assert is_wanted(shown)
+    assert "Full of disk" in developments(shown)[0]
+    assert [each.number for each in conversation_so_far(shown)] == [1]
+
+
+def test_the_conversation_has_every_earlier_answer_and_ends_after_so_many():
+    chain = [event for number in range(2, MAX_AUTOMATIC + 1) for event in answered(number, continues=number - 1)]
+    shown = record(DIAGNOSED, *answered(), *chain, joined("Full", "disk"))
+    assert [each.number for each in conversation_so_far(shown)] == [*range(1, MAX_AUTOMATIC + 1)]
+    assert not is_wanted(shown)
+
+
+def test_a_fault_explains_the_alerts_of_its_callers_but_not_those_of_its_dependencies():
+    seen = Shop().case().observations
+    explained = explained_services(concluded(cause(CHECKOUT)), seen)
+    assert {CHECKOUT, GATEWAY} <= set(explained)
+    assert DATABASE not in explained
+    assert explained_services(concluded("nothing_wrong"), seen) == ()
