@@ -2,23 +2,27 @@
 feedback.
 """
 
-from fastapi import APIRouter, Request
-from pydantic import BaseModel, ConfigDict, Field
+from typing import Self
 
-from ..domain.base import IncidentId
+from fastapi import APIRouter, Request
+from pydantic import BaseModel, ConfigDict, Field, model_validator
+
+from ..domain.base import IncidentId, ServiceName
+from ..domain.findings import FaultKind
 from ..domain.labels import CauseLabel, LocalWeights
+from ..domain.memory import Cause
 from .body import body_of, read_as
 from .controls import Reason
 from .incidents import IncidentKey
 from .manual import ReasonGiven
-from .memory import CorrectionAsked
+from .memory import CorrectionAsked, ServiceAsked
 from .operators import GUARDED, Acting, incident_refusals
 from .problems import Problem
 from .services import ApiServices
 
 
 class ConfirmationAsked(BaseModel):
-    """A request to confirm the diagnosed cause, with the reason."""
+    """A request to confirm the diagnosed cause or a model's conclusion, with the reason."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -28,6 +32,33 @@ class ConfirmationAsked(BaseModel):
         max_length=64,
         description="The `diagnosis_digest` that you read. Send it to avoid confirming a newer diagnosis by accident.",
     )
+    model_investigation: int | None = Field(
+        default=None,
+        ge=1,
+        description="To confirm a model's conclusion instead of the diagnosis, the `number` of its investigation.",
+    )
+
+
+class CauseAsked(CorrectionAsked):
+    """The true cause of an incident, which can be a broken link or two faults.
+
+    Set `service` and `fault` to null if nothing was wrong.
+    """
+
+    link_to: ServiceAsked | None = Field(default=None, description="The service at the other end of a broken link.")
+    second_service: ServiceAsked | None = Field(default=None, description="The service that had a second fault.")
+    second_fault: FaultKind = Field(default="unknown", description="The kind of the second fault.")
+
+    @model_validator(mode="after")
+    def _nothing_more_without_a_fault(self) -> Self:
+        if self.service is None and (self.link_to or self.second_service):
+            raise ValueError("a link or a second fault needs a first fault; give the service and the kind of fault")
+        return self
+
+    @property
+    def second(self) -> Cause | None:
+        """The second fault, or None if there was only one."""
+        return Cause(service=ServiceName(self.second_service), fault=self.second_fault) if self.second_service else None
 
 
 def learning_router(services: ApiServices) -> APIRouter:
@@ -47,22 +78,27 @@ def learning_router(services: ApiServices) -> APIRouter:
     @router.post(
         "/api/learning/{incident_id}/confirm",
         responses=refusals,
-        summary="Confirm the diagnosed cause of an incident",
+        summary="Confirm the diagnosed cause of an incident, or a model's conclusion",
         openapi_extra=body_of(ConfirmationAsked),
     )
     async def confirm(incident_id: IncidentKey, request: Request, operator: Acting) -> CauseLabel:
         asked = await read_as(ConfirmationAsked, request)
+        if (number := asked.model_investigation) is not None:
+            return await learning.confirm_model(IncidentId(incident_id), operator.name, asked.reason, number)
         return await learning.confirm(IncidentId(incident_id), operator.name, asked.reason, asked.diagnosis)
 
     @router.post(
         "/api/learning/{incident_id}/correct",
         responses=refusals,
         summary="State the cause of an incident",
-        openapi_extra=body_of(CorrectionAsked),
+        openapi_extra=body_of(CauseAsked),
     )
     async def correct(incident_id: IncidentKey, request: Request, operator: Acting) -> CauseLabel:
-        asked = await read_as(CorrectionAsked, request)
-        return await learning.correct(IncidentId(incident_id), asked.cause, operator.name, asked.reason)
+        asked = await read_as(CauseAsked, request)
+        link_to = ServiceName(asked.link_to) if asked.link_to else None
+        return await learning.correct(
+            IncidentId(incident_id), asked.cause, operator.name, asked.reason, link_to=link_to, second=asked.second
+        )
 
     @router.post(
         "/api/learning/{incident_id}/withdraw",

@@ -23,6 +23,9 @@ def _printable(written: str) -> str:
     return written
 
 
+ServiceAsked = Annotated[str, AfterValidator(_printable), Field(min_length=1, max_length=128)]
+
+
 class ForgettingAsked(BaseModel):
     """A request to remove an incident from memory, with the reason."""
 
@@ -37,7 +40,7 @@ class CorrectionAsked(ForgettingAsked):
     It specifies the service and the kind of fault. Set both to null if nothing was wrong.
     """
 
-    service: Annotated[str, AfterValidator(_printable), Field(min_length=1, max_length=128)] | None
+    service: ServiceAsked | None
     fault: FaultKind | None
 
     @model_validator(mode="after")

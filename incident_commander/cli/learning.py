@@ -16,7 +16,7 @@ from ..views.case_text import printable
 from ..views.learning import label_notice, learning_view
 from .exits import fail
 from .installed import on_database, person, why
-from .memory import Fault, Nothing, Service, stated_cause
+from .memory import Fault, Nothing, Service, service_name, stated_cause
 from .options import AsJson, By, Reason
 
 app = typer.Typer(no_args_is_help=True)
@@ -45,10 +45,15 @@ def list_(as_json: AsJson = False) -> None:
 
 
 @app.command()
-def confirm(incident: Incident, reason: Reason = "", by: By = "") -> None:
+def confirm(
+    incident: Incident,
+    model: Annotated[bool, typer.Option("--model", help="Confirm the model's conclusion instead.")] = False,
+    reason: Reason = "",
+    by: By = "",
+) -> None:
     """Confirm the diagnosed cause of an incident."""
-    who, because = person(by), why(reason)
-    label = _with_learning(lambda learning: learning.confirm(IncidentId(incident), who, because))
+    key, who, because = IncidentId(incident), person(by), why(reason)
+    label = _with_learning(lambda learning: (learning.confirm_model if model else learning.confirm)(key, who, because))
     typer.echo(printable(label_notice(label)))
 
 
@@ -58,12 +63,21 @@ def correct(
     service: Service = "",
     fault: Fault = "",
     nothing: Nothing = False,
+    link_to: Annotated[str, typer.Option(help="The service at the other end of a broken link.")] = "",
+    second_service: Annotated[str, typer.Option(help="The service that had a second fault.")] = "",
+    second_fault: Annotated[str, typer.Option(help="The kind of the second fault.")] = "unknown",
     reason: Reason = "",
     by: By = "",
 ) -> None:
     """State the cause of an incident. Give `--fault unknown` if you know only the service."""
     cause, who, because = stated_cause(service, fault, nothing), person(by), why(reason)
-    label = _with_learning(lambda learning: learning.correct(IncidentId(incident), cause, who, because))
+    if nothing and (link_to or second_service):
+        fail("--nothing cannot be combined with --link-to or --second-service")
+    key, other_end = IncidentId(incident), service_name(link_to) if link_to else None
+    second = stated_cause(second_service, second_fault, nothing=False) if second_service else None
+    label = _with_learning(
+        lambda learning: learning.correct(key, cause, who, because, link_to=other_end, second=second)
+    )
     typer.echo(printable(label_notice(label)))
 
 

@@ -72,11 +72,16 @@ def stated_cause(service: str, fault: str, nothing: bool) -> Cause | None:
     """
     if nothing == bool(service or fault) or bool(service) != bool(fault):
         fail("give --service and --fault, or --nothing if nothing was wrong")
-    if len(service) > LONGEST_NAME or not service.isprintable():
-        fail(f"the service {service[:40]!r} is too long or cannot be printed; name it as alerts do")
     if fault and fault not in FAULTS:
         fail(f"there is no kind of fault {fault!r}; choose one of {', '.join(FAULTS)}")
-    return Cause(service=ServiceName(service), fault=FAULTS[fault]) if fault else None
+    return Cause(service=service_name(service), fault=FAULTS[fault]) if fault else None
+
+
+def service_name(written: str) -> ServiceName:
+    """Return the name of a service in an option. Exit with 2 if it is invalid."""
+    if len(written) > LONGEST_NAME or not written.isprintable():
+        fail(f"the service {written[:40]!r} is too long or cannot be printed; name it as alerts do")
+    return ServiceName(written)
 
 
 def _with_memory(work: Callable[[LocalMemory], Awaitable[T]]) -> T:

@@ -6,6 +6,24 @@ from .base import ServiceName, UtcDatetime, Value
 from .findings import FaultKind
 
 
+class StatedFault(Value):
+    """One fault of an incident.
+
+    Attributes:
+        fault: The kind of fault, or `unknown` if only the component is known.
+        link_to: The component at the other end, if the fault is in the link between `service` and that component.
+    """
+
+    service: ServiceName
+    fault: FaultKind
+    link_to: ServiceName | None = Field(default=None, exclude_if=lambda name: name is None)
+
+    @property
+    def components(self) -> frozenset[str]:
+        """The component at fault, or both ends of the link, in a form that ignores case."""
+        return frozenset(name.casefold() for name in (self.service, self.link_to) if name)
+
+
 class CauseLabel(Value):
     """The cause of an incident according to a person.
 
@@ -16,9 +34,12 @@ class CauseLabel(Value):
             page.
         service: The faulty service, or None if nothing was wrong.
         kinds: The kinds of fault that count as correct. Empty if the kind is unknown.
-        confirms: True if the person confirmed the diagnosis, and False if they entered the cause themselves.
+        confirms: True if the person confirmed the agents' diagnosis, or a model's conclusion that says the same.
         occasion: A key that identifies the same outage in different backtests. Empty for a live incident.
         unusable: A sentence that explains why the label cannot be used for learning. Empty if it can be used.
+        link_to: The component at the other end, if the fault was in the link between `service` and that component.
+        other_faults: The separate faults that were present at the same time.
+        model_investigation: The number of the model's investigation whose conclusion the person confirmed, or None.
     """
 
     incident: str
@@ -31,6 +52,27 @@ class CauseLabel(Value):
     at: UtcDatetime
     occasion: str = ""
     unusable: str = ""
+    link_to: ServiceName | None = Field(default=None, exclude_if=lambda name: name is None)
+    other_faults: tuple[StatedFault, ...] = Field(default=(), exclude_if=lambda faults: not faults)
+    model_investigation: int | None = Field(default=None, exclude_if=lambda number: number is None)
+
+    @property
+    def confirms_model(self) -> bool:
+        """Whether the person confirmed a model's conclusion."""
+        return self.model_investigation is not None
+
+    @property
+    def faults(self) -> tuple[StatedFault, ...]:
+        """All faults that the person stated. It is empty if nothing was wrong."""
+        if self.service is None:
+            return ()
+        first = StatedFault(service=self.service, fault=next(iter(self.kinds), "unknown"), link_to=self.link_to)
+        return (first, *self.other_faults)
+
+    @property
+    def services(self) -> tuple[ServiceName, ...]:
+        """All components at fault, including both ends of a link."""
+        return tuple(dict.fromkeys(name for each in self.faults for name in (each.service, each.link_to) if name))
 
 
 class LearnedWeight(Value):

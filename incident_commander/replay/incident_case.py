@@ -10,6 +10,7 @@ from ..analysis.root_cause.reading import IncidentReading
 from ..domain.alert import Alert
 from ..domain.base import IncidentId
 from ..domain.findings import Defect
+from ..domain.labels import CauseLabel
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import AlertSignal, Gap, Observations, from_epoch
@@ -116,13 +117,21 @@ def shortcomings(case: CaseFolder) -> list[str]:
 async def stated_cause(unit: Unit, incident_id: IncidentId) -> GroundTruth | None:
     """Return the cause that a person has confirmed or corrected, or None if nobody has done so."""
     if label := labels_in(await unit.ledger.of_kinds(LABEL_EVENTS)).get(incident_id):
-        return GroundTruth(service=label.service, kinds=label.kinds)
+        return _ground_truth(label)
     corrections, _ = await said_of(unit)  # earlier releases stored corrections without a label
     if incident_id not in corrections:
         return None
     if (cause := corrections[incident_id].cause) is None:
         return GroundTruth(service=None)
     return GroundTruth(service=cause.service, kinds=() if cause.fault == "unknown" else (cause.fault,))
+
+
+def _ground_truth(label: CauseLabel) -> GroundTruth:
+    """Return a ground truth that accepts each of the label's faults. If one kind is open, it accepts any kind."""
+    other_kinds = [each.fault for each in label.other_faults]
+    is_kind_open = not label.kinds or "unknown" in other_kinds
+    kinds = () if is_kind_open else tuple(dict.fromkeys((*label.kinds, *other_kinds)))
+    return GroundTruth(service=label.service, also_right=label.services[1:], kinds=kinds)
 
 
 def _diagnosed_at(record: IncidentRecord, which: Literal["first", "last"]) -> datetime:

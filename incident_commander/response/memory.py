@@ -34,6 +34,7 @@ from ..domain.plan import Plan
 from ..domain.ports import MemoryPort
 from ..domain.reasoning import Outcome
 from ..domain.record import IncidentRecord
+from ..domain.stated_faults import stated_faults
 from ..domain.texts import wording as text
 from ..domain.texts.missing_data import missing_data
 from ..domain.texts.titles import capitalised_title
@@ -317,7 +318,7 @@ async def _label(unit: Unit, said: Correction) -> None:
         await withdraw_label(unit, said.incident_id, said.by, said.reason)
         return
     record = IncidentRecord(incident, await unit.ledger.of_incidents([incident.id], ("diagnosis.made",)))
-    await label_cause(unit, record, said.cause, said.by, said.reason)
+    await label_cause(unit, record, stated_faults(said.cause), said.by, said.reason)
 
 
 async def _read_memories(unit: Unit) -> tuple[tuple[Memory, ...], tuple[Remembered, ...]]:

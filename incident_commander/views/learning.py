@@ -1,15 +1,23 @@
 """Shows the weights that an installation has learned, and what a person said about the cause of an incident."""
 
-from ..agents.event_text.words import label_words
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from ..agents.event_text.base import capitalised
+from ..agents.event_text.words import label_action, label_words
 from ..analysis.learning.local_weights import MAX_RULES
 from ..domain.base import Value
-from ..domain.labels import CauseLabel, LearnedWeight, LocalWeights
+from ..domain.labels import CauseLabel, LearnedWeight, LocalWeights, StatedFault
 from ..domain.record import IncidentRecord
+from ..domain.stated_faults import concluded_faults, diagnosed_fault
 from ..domain.texts import wording as text
+from ..domain.texts.model_texts import UNNAMED, headline_text
 from .pages.address import incident_href
 
 SHOWN_TEACHERS = 3
 """How many incidents are linked for each weight; `GET /api/learning` returns all of them."""
+NOTHING = "nothing"
+"""The option in the list of faults that means nothing was wrong."""
 
 
 class LabelRow(Value):
@@ -39,20 +47,35 @@ class LearningView(Value):
     labels: tuple[LabelRow, ...] = ()
 
 
+class ConfirmButton(Value):
+    """A button that confirms the diagnosis with the digest `diagnosis`, or the conclusion of `model_investigation`."""
+
+    text: str
+    diagnosis: str = ""
+    model_investigation: str = ""
+
+
+class CorrectionForm(Value):
+    """The initial values of the fields in which a person states the cause."""
+
+    service: str = ""
+    fault: str = "unknown"
+    link_to: str = ""
+    second_service: str = ""
+    second_fault: str = "unknown"
+
+
 class LabelView(Value):
     """The data for the controls that confirm or correct the cause of an incident.
 
     Attributes:
-        diagnosis: The digest of the diagnosis. It is empty if the diagnosis identifies no cause that could be
-            confirmed.
-        service, fault: The initial values of the correction form.
+        buttons: One button for each answer that can be confirmed. The incident's answer comes first.
         said: The cause that a person has confirmed or stated, or an empty string if there is none. If nothing can be
             learned from that cause, the text also says why.
     """
 
-    diagnosis: str = ""
-    service: str = ""
-    fault: str = "unknown"
+    buttons: tuple[ConfirmButton, ...] = ()
+    form: CorrectionForm = CorrectionForm()
     said: str = ""
 
 
@@ -68,24 +91,54 @@ def learning_view(learned: LocalWeights) -> LearningView:
 
 
 def label_view(record: IncidentRecord) -> LabelView:
-    """Return the cause that a person has given for an incident, and the diagnosis that a person can confirm."""
-    found, label = record.diagnosis, record.label
+    """Return the cause that a person has given for an incident, and the answers that a person can confirm."""
+    answers, label = _answers(record), record.label
     said = f"{_said(label)} {label.unusable}".rstrip() if label else ""
-    if found is None or (known := found.cause or found.place) is None:
-        return LabelView(said=said)
-    fault = found.cause.fault if found.cause else "unknown"
-    return LabelView(diagnosis=found.content_digest(), service=known.service, fault=fault, said=said)
+    if label is None and not answers:
+        return LabelView()
+    form = _form(label.faults if label else answers[0].faults)
+    return LabelView(buttons=tuple(each.button for each in answers), form=form, said=said)
 
 
 def label_notice(label: CauseLabel) -> str:
     """Return the confirmation message for a person who has confirmed or corrected a cause."""
-    done = f"{'Confirmed' if label.confirms else 'Corrected'} the cause: {label_words(label)}."
+    done = f"{capitalised(label_action(label))}: {label_words(label)}."
     return f"{done} {label.unusable or 'The agents will use it to improve future diagnoses.'}"
 
 
 def _said(label: CauseLabel) -> str:
-    verb = "confirmed" if label.confirms else "stated" if label.occasion else "corrected"
-    return f"{label.by} {verb} the cause: {label_words(label)}."
+    return f"{label.by} {label_action(label)}: {label_words(label)}."
+
+
+class _Answer(NamedTuple):
+    button: ConfirmButton
+    faults: tuple[StatedFault, ...]
+
+
+def _answers(record: IncidentRecord) -> list[_Answer]:
+    """Return the agents' cause and the model's conclusion, the incident's answer first. Equal answers count as one."""
+    standing, found = record.standing_investigation, record.diagnosis
+    has_conclusion = standing is not None and standing.is_decided
+    answers = []
+    if found and (diagnosed := diagnosed_fault(found)):
+        words = "Confirm the agents' cause" if has_conclusion else "Confirm"
+        answers.append(_Answer(ConfirmButton(text=words, diagnosis=found.content_digest()), (diagnosed,)))
+    if standing is None or not has_conclusion:
+        return answers
+    concluded, number = concluded_faults(standing), str(standing.number)
+    if answers and answers[0].faults == concluded:
+        return [_Answer(ConfirmButton(text="Confirm", model_investigation=number), concluded)]
+    of_model = _Answer(ConfirmButton(text="Confirm the model's conclusion", model_investigation=number), concluded)
+    return [of_model, *answers] if headline_text(record.model_opinion) else [*answers, of_model]
+
+
+def _form(faults: Sequence[StatedFault]) -> CorrectionForm:
+    """Return a form that holds the first two faults. The person must name a component without telemetry."""
+    if not faults:
+        return CorrectionForm(fault=NOTHING)
+    first, *others = (each.updated({"service": ""}) if each.service == UNNAMED else each for each in faults)
+    form = CorrectionForm(service=first.service, fault=first.fault, link_to=first.link_to or "")
+    return form.updated({"second_service": others[0].service, "second_fault": others[0].fault}) if others else form
 
 
 def _summary(learned: LocalWeights) -> str:

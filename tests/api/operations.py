@@ -77,7 +77,8 @@ class MockedOperations(Operations):
         self.quarantine.held.return_value = (quarantined(),)
         self.memory.learned.return_value = learned()
         self.learning.learned.return_value = LocalWeights()
-        for labels in (self.learning.confirm, self.learning.correct, self.learning.withdraw):
+        learning = self.learning
+        for labels in (learning.confirm, learning.confirm_model, learning.correct, learning.withdraw):
             labels.side_effect = UnknownIncident("there is no such incident")
         self.memory.correct.side_effect = _correct
         self.orders.give.side_effect = UnknownIncident("there is no such incident")

@@ -18,7 +18,7 @@ from ...domain.texts.stored_reasons import current_wording, reason_of
 from ...domain.texts.titles import capitalised_title, diagnosis_title
 from ...domain.usage import ReasoningTask
 from .base import EventText, capitalised, list_field, text_field
-from .words import fault_words, label_words, prediction_words, stage_words
+from .words import fault_words, label_action, label_words, prediction_words, stage_words
 
 _PREDICTION_OUTCOMES = {"hit": "came true", "miss": "did not come true", "unscored": "could not be checked"}
 
@@ -70,8 +70,7 @@ def about_learning(event: Event) -> EventText | None:
             return EventText(f"{by} corrected the cause of {correction.incident_id}: {cause}", reason, "mark")
         case "cause.labelled":
             label = CauseLabel.model_validate(payload)
-            verb = "confirmed" if label.confirms else "corrected"
-            return EventText(f"{by} {verb} the cause: {label_words(label)}", reason, "mark")
+            return EventText(f"{by} {label_action(label)}: {label_words(label)}", reason, "mark")
     return None
 
 

@@ -2,7 +2,7 @@
 
 from ...domain.ballot import VOTERS, Tally
 from ...domain.findings import Diagnosis, FaultKind, Hypothesis, Prediction
-from ...domain.labels import CauseLabel
+from ...domain.labels import CauseLabel, StatedFault
 from ...domain.plan import Ended
 from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
@@ -52,8 +52,26 @@ def label_words(label: CauseLabel) -> str:
     """Describe the cause that a person stated."""
     if label.service is None:
         return "nothing was wrong"
+    if label.link_to or label.other_faults:
+        return ", and ".join(map(_stated_words, label.faults))
     known_kinds = [kind for kind in label.kinds if kind != "unknown"]
     return " or ".join(fault_words(kind, label.service) for kind in known_kinds) or f"a fault in {label.service}"
+
+
+def label_action(label: CauseLabel) -> str:
+    """Say what the person did, such as `confirmed the cause`."""
+    if label.confirms_model:
+        return "confirmed the model's conclusion"
+    verb = "confirmed" if label.confirms else "stated" if label.occasion else "corrected"
+    return f"{verb} the cause"
+
+
+def _stated_words(stated: StatedFault) -> str:
+    is_known = stated.fault != "unknown"
+    if stated.link_to is None:
+        return fault_words(stated.fault, stated.service) if is_known else f"a fault in {stated.service}"
+    kind = f" ({text.words(stated.fault)})" if is_known else ""
+    return f"a fault in the link between {stated.service} and {stated.link_to}{kind}"
 
 
 def cause_title(fault: FaultKind, service: str) -> str:

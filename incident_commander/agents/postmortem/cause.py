@@ -12,7 +12,7 @@ from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import opinion_text, suggested_phrase, without_untrusted_name
 from ...domain.texts.stored_reasons import lacks_source
 from ...domain.texts.titles import diagnosis_title
-from ..event_text.words import label_words
+from ..event_text.words import label_action, label_words
 from .markdown import plain, plain_sentence
 
 _MAX_EVIDENCE = 3
@@ -63,12 +63,11 @@ def stated_cause(record: IncidentRecord) -> str:
     """Describe the cause that a person confirmed or corrected, or return an empty string if there is no such cause."""
     if (label := record.label) is None:
         return ""
-    verb = "confirmed" if label.confirms else "corrected"
     diagnosis = record.diagnosis
     words = label_words(label)
     if label.confirms and diagnosis and diagnosis.cause and diagnosis.cause.service == label.service:
         words = diagnosis_title(diagnosis)
-    return f"{plain(label.by, 64)} {verb} the cause: {plain(words, 200)}."
+    return f"{plain(label.by, 64)} {label_action(label)}: {plain(words, 200)}."
 
 
 def failing_place(record: IncidentRecord) -> str:

@@ -4,9 +4,9 @@ from collections.abc import Iterable, Sequence
 
 from ...domain.base import IncidentId, JsonObject, utc_now
 from ...domain.event import INSTALLATION, Event, EventKind
-from ...domain.labels import CauseLabel
-from ...domain.memory import Cause
+from ...domain.labels import CauseLabel, StatedFault
 from ...domain.record import IncidentRecord
+from ...domain.texts.model_texts import UNNAMED
 from ...store import Unit
 from ...store.manual_changes import append
 from .examples import StoredRows, keep_example, rows_of
@@ -36,12 +36,20 @@ async def teaching_labels(unit: Unit) -> list[CauseLabel]:
 
 
 async def label_cause(
-    unit: Unit, record: IncidentRecord, cause: Cause | None, by: str, reason: str, *, confirms: bool = False
+    unit: Unit,
+    record: IncidentRecord,
+    faults: Sequence[StatedFault],
+    by: str,
+    reason: str,
+    *,
+    confirms: bool = False,
+    model_investigation: int | None = None,
 ) -> CauseLabel:
-    """Record the cause that a person gave for an incident. A `cause` of None means that nothing was wrong.
+    """Record the faults that a person gave for an incident. If there are none, nothing was wrong.
 
     The kind `unknown` leaves the kind open, unless the person confirms a diagnosed cause of that kind.
     """
+    cause = next(iter(faults), None)
     is_diagnosed = confirms and record.diagnosis is not None and record.diagnosis.cause is not None
     label = CauseLabel(
         incident=record.incident.id,
@@ -52,6 +60,9 @@ async def label_cause(
         by=by,
         reason=reason,
         at=utc_now(),
+        link_to=cause.link_to if cause else None,
+        other_faults=tuple(faults[1:]),
+        model_investigation=model_investigation,
     )
     (recorded,) = await record_labels(unit, [(label, await rows_of(unit, record.incident.id, record.diagnosis))])
     return recorded
@@ -83,16 +94,33 @@ def checked_label(label: CauseLabel, stored: StoredRows | None) -> CauseLabel:
     The service name is corrected to the spelling in the diagnosis. If the label cannot be used for learning, its
     `unusable` field gives the reason.
     """
+    if why := _why_not_a_candidate(label):
+        return _unusable(label, why)
     if stored is None or not stored.rows:
-        why = "The weights learn nothing from this incident, because the scores of its diagnosis were not stored."
-        return label.updated({"unusable": why})
+        return _unusable(label, "the scores of its diagnosis were not stored")
     if label.service is None:
         return label
     services = sorted({row.service for row in stored.rows if row.service}, key=lambda name: name != label.service)
     if same := next((name for name in services if name.casefold() == label.service.casefold()), None):
         return label.updated({"service": same})
-    why = f"The weights learn nothing from this incident, because its diagnosis had no evidence about {label.service}."
-    return label.updated({"unusable": why})
+    return _unusable(label, f"its diagnosis had no evidence about {label.service}")
+
+
+def _why_not_a_candidate(label: CauseLabel) -> str:
+    """Say why the label is not one fault in one known component, or return an empty string if it is.
+
+    The fit takes one candidate cause as right and all others as wrong. It would therefore learn to distrust the
+    evidence of a second fault, or of the other end of a link.
+    """
+    if label.other_faults:
+        return "it had more than one fault"
+    if label.link_to:
+        return "its fault was in a link between two components"
+    return "the component at fault has no telemetry" if label.service == UNNAMED else ""
+
+
+def _unusable(label: CauseLabel, why: str) -> CauseLabel:
+    return label.updated({"unusable": f"The weights learn nothing from this incident, because {why}."})
 
 
 async def _append(unit: Unit, incident: str, kind: EventKind, by: str, payload: JsonObject) -> None:

@@ -1,4 +1,4 @@
-"""Lets people confirm or correct diagnoses, and fits the diagnosis weights to their labels.
+"""Lets people confirm or correct the cause of an incident, and fits the diagnosis weights to their labels.
 
 The weights are not stored. Each server fits them to the labels in the ledger, and refits them when the labels change.
 As a result, all servers agree, a crash cannot leave the weights half written, and after an upgrade the fit starts from
@@ -11,16 +11,20 @@ from collections.abc import Sequence
 from ...analysis.learning.fitting import Example
 from ...analysis.learning.local_weights import learn_weights, taught_rules
 from ...analysis.weights import rule_description, shipped_weights
-from ...domain.base import IncidentId
-from ...domain.event import INSTALLATION
+from ...domain.base import IncidentId, ServiceName
+from ...domain.event import INSTALLATION, EventKind
 from ...domain.labels import CauseLabel, LearnedWeight, LocalWeights
 from ...domain.memory import Cause
 from ...domain.record import IncidentRecord
+from ...domain.stated_faults import concluded_faults, diagnosed_fault, stated_faults
 from ...store import Database, Unit
 from ...store.manual_changes import NotPossible, append
 from ..memory import index_again
 from .examples import example_of, keep_example
 from .labels import LABEL_EVENTS, MOST_LABELS, label_cause, teaching_labels, withdraw_label
+
+_FINDINGS: tuple[EventKind, ...] = ("diagnosis.made", "model.finished", "incident.status_changed")
+"""The kinds of event that determine which diagnosis, and which conclusion of a model, are the current ones."""
 
 
 class Learning:
@@ -56,22 +60,61 @@ class Learning:
         async with self._database.write() as unit:
             record = await _real_record(unit, incident_id)
             found = record.diagnosis
-            if found is None or (known := found.cause or found.place) is None:
+            if found is None or (fault := diagnosed_fault(found)) is None:
                 raise NotPossible("The agents found no cause that could be confirmed. Use Correct to state the cause.")
             if seen and seen != found.content_digest():
                 raise NotPossible("The agents have made a new diagnosis. Check it, and then confirm it.")
-            cause = Cause(service=known.service, fault=found.cause.fault if found.cause else "unknown")
-            label = await label_cause(unit, record, cause, by, reason, confirms=True)
+            label = await label_cause(unit, record, [fault], by, reason, confirms=True)
             await index_again(unit, incident_id)
         return label
 
-    async def correct(self, incident_id: IncidentId, cause: Cause | None, by: str, reason: str = "") -> CauseLabel:
-        """Record the true cause of an incident.
+    async def confirm_model(
+        self, incident_id: IncidentId, by: str, reason: str = "", seen: int | None = None
+    ) -> CauseLabel:
+        """Confirm a model's conclusion, with all of its faults. The label has none of the model's text.
 
-        A `cause` of None means nothing was wrong. Raises UnknownIncident or NotPossible.
+        Args:
+            seen: The number of the investigation that the person saw. If None, the current conclusion is confirmed.
+
+        Raises:
+            UnknownIncident: There is no such incident.
+            NotPossible: It is a practice incident, or the model has no conclusion or has a newer one.
         """
         async with self._database.write() as unit:
-            label = await label_cause(unit, await _real_record(unit, incident_id), cause, by, reason)
+            record = await _real_record(unit, incident_id)
+            standing = record.standing_investigation
+            if standing is None or not standing.is_decided:
+                raise NotPossible("No model has a conclusion that could be confirmed. Use Correct to state the cause.")
+            if seen not in (None, standing.number):
+                raise NotPossible("That is not the model's newest conclusion. Check the newest, and then confirm it.")
+            faults = concluded_faults(standing)
+            agents_say_the_same = faults == (diagnosed_fault(record.diagnosis),)
+            label = await label_cause(
+                unit, record, faults, by, reason, confirms=agents_say_the_same, model_investigation=standing.number
+            )
+            await index_again(unit, incident_id)
+        return label
+
+    async def correct(
+        self,
+        incident_id: IncidentId,
+        cause: Cause | None,
+        by: str,
+        reason: str = "",
+        *,
+        link_to: ServiceName | None = None,
+        second: Cause | None = None,
+    ) -> CauseLabel:
+        """Record the true cause of an incident. Raises UnknownIncident or NotPossible.
+
+        Args:
+            cause: The fault, or None if nothing was wrong.
+            link_to: The component at the other end, if the fault was in a link.
+            second: A separate fault that was present at the same time.
+        """
+        faults = stated_faults(cause, link_to, second)
+        async with self._database.write() as unit:
+            label = await label_cause(unit, await _real_record(unit, incident_id), faults, by, reason)
             await index_again(unit, incident_id)
         return label
 
@@ -95,7 +138,7 @@ async def _real_record(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
     incident = await unit.incidents.get(incident_id)
     if not incident.traits.learns:
         raise NotPossible("This is a practice incident. The weights learn only from real incidents.")
-    return IncidentRecord(incident, await unit.ledger.of_incidents([incident_id], ("diagnosis.made",)))
+    return IncidentRecord(incident, await unit.ledger.of_incidents([incident_id], _FINDINGS))
 
 
 def _fit(taught: Sequence[tuple[CauseLabel, Example]]) -> LocalWeights:

@@ -26,7 +26,7 @@ from ...response.people.hints import hint
 from ...response.people.permission import incident_named
 from ...views.learning import label_notice
 from ...views.operations import Operations
-from .memory_state import cause_of
+from .memory_state import cause_of, link_of, second_cause_of
 
 Form = dict[str, str]
 DURATIONS = {"1 hour": 60, "15 minutes": 15, "4 hours": 240, "1 day": 1440, "1 week": 10080}
@@ -127,10 +127,15 @@ def argument_field(action: str, argument: str) -> str:
 async def _teach(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
     learning, reason = operations.learning, reason_of(form["reason"], required=form["do"] == "reset-weights")
     match form["do"]:
+        case "confirm-cause" if number := form["model_investigation"]:
+            if not number.isdecimal():
+                raise ValueError(f"{number[:40]!r} is not the number of an investigation")
+            return Done(label_notice(await learning.confirm_model(key, by, reason, int(number))))
         case "confirm-cause":
             return Done(label_notice(await learning.confirm(key, by, reason, form["diagnosis"])))
         case "correct-cause":
-            return Done(label_notice(await learning.correct(key, cause_of(form), by, reason)))
+            cause, link_to, second = cause_of(form), link_of(form), second_cause_of(form)
+            return Done(label_notice(await learning.correct(key, cause, by, reason, link_to=link_to, second=second)))
         case "withdraw-label":
             await learning.withdraw(key, by, reason)
             return Done("Withdrew the label. This incident no longer affects future diagnoses.")

@@ -2,11 +2,11 @@
 
 import reflex as rx
 
-from ...views.learning import LabelRow, WeightRow
+from ...views.learning import ConfirmButton, CorrectionForm, LabelRow, WeightRow
 from ..components.dialogs import opener
 from ..components.operator import SIGNED_IN, choice, field, may, reason
 from ..components.panels import expandable, muted, panel, rows
-from .memory_state import CAUSES, LONGEST_NAME
+from .memory_state import CAUSES, KINDS, LONGEST_NAME
 from .people import IS_REAL, command, command_dialog
 from .state import LiveState
 
@@ -20,11 +20,11 @@ They are hidden while a fix awaits approval, so that the page asks for only one 
 def cause_controls() -> rx.Component:
     """Render a person's feedback on the cause of a real incident, or the feedback buttons."""
     label = LiveState.label
-    confirm = command("Confirm", "confirm-cause", diagnosis=label.diagnosis)
-    correct = rx.cond(label.diagnosis != "", "Correct", "State the cause")
+    correct = rx.cond(label.buttons, "Correct", "State the cause")
+    initial = {name: getattr(label.form, name) for name in CorrectionForm.model_fields}
     buttons = rx.el.div(
-        rx.cond(label.said != "", command("Withdraw", "withdraw-label"), rx.cond(label.diagnosis != "", confirm)),
-        opener(correct, "correct-cause", "quiet-button", service=label.service, fault=label.fault),
+        rx.cond(label.said != "", command("Withdraw", "withdraw-label"), rx.foreach(label.buttons, _confirm)),
+        opener(correct, "correct-cause", "quiet-button", **initial),
         role="group",
         aria_label="Root cause",
         class_name="buttons",
@@ -33,13 +33,27 @@ def cause_controls() -> rx.Component:
     return rx.cond(IS_REAL, shown)
 
 
+def _confirm(button: ConfirmButton) -> rx.Component:
+    fields = {"diagnosis": button.diagnosis, "model_investigation": button.model_investigation}
+    return command(button.text, "confirm-cause", **fields)
+
+
 def correction() -> rx.Component:
     """Render the dialog in which a person enters the correct cause."""
+    form = LiveState.label.form
+    link_or_second_fault = expandable(
+        "A broken link, or a second fault",
+        field("Other end of the broken link", "link_to", max_length=LONGEST_NAME),
+        field("Service with a second fault", "second_service", max_length=LONGEST_NAME),
+        choice("Kind of the second fault", "second_fault", KINDS),
+        open=(form.link_to != "") | (form.second_service != ""),
+    )
     return command_dialog(
         "correct-cause",
         "Correct the cause",
         field("Service at fault", "service", max_length=LONGEST_NAME),
         choice("Kind of fault", "fault", CAUSES),
+        link_or_second_fault,
         reason("Reason (optional)", required=False),
         muted("The agents use your answer to improve future diagnoses. You can withdraw it at any time."),
         button="Save",

@@ -9,14 +9,14 @@ from ...domain.base import IncidentId, ServiceName
 from ...domain.findings import FaultKind
 from ...domain.memory import Cause
 from ...domain.texts.wording import sentence
+from ...views.learning import NOTHING
 from ...views.memory import cause_text
 from ...views.operations import Operations
 from ..operator import OperatorState, act
 
-NOTHING = "nothing"
-"""The option in the list of faults that means nothing was wrong."""
 FAULTS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
-CAUSES = ((NOTHING, "Nothing was wrong"), *((kind, sentence(kind)) for kind in FAULTS))
+KINDS = tuple((kind, sentence(kind)) for kind in FAULTS)
+CAUSES = ((NOTHING, "Nothing was wrong"), *KINDS)
 LONGEST_NAME = 128
 
 
@@ -54,9 +54,25 @@ def cause_of(form: dict[str, str]) -> Cause | None:
         return None
     if fault not in FAULTS:
         raise ValueError(f"the kind of fault is {fault[:40]!r}; choose one from the list")
-    if not service or len(service) > LONGEST_NAME or not service.isprintable():
+    return Cause(service=_service(service), fault=FAULTS[fault])
+
+
+def link_of(form: dict[str, str]) -> ServiceName | None:
+    """Return the other end of the faulty link in the form, if it has one. Raises ValueError for an invalid name."""
+    name = form.get("link_to", "").strip()
+    return _service(name) if name else None
+
+
+def second_cause_of(form: dict[str, str]) -> Cause | None:
+    """Return the second fault in the form, if it names a service for one. Raises ValueError like `cause_of`."""
+    name = form.get("second_service", "").strip()
+    return cause_of({"service": name, "fault": form.get("second_fault", "")}) if name else None
+
+
+def _service(name: str) -> ServiceName:
+    if not name or len(name) > LONGEST_NAME or not name.isprintable():
         raise ValueError("enter the name of the service that was at fault, as it appears in your alerts")
-    return Cause(service=ServiceName(service), fault=FAULTS[fault])
+    return ServiceName(name)
 
 
 def _incident(form: dict[str, str]) -> IncidentId:

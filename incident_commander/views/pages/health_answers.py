@@ -81,7 +81,7 @@ def correction(record: IncidentRecord) -> str:
         return ""
     if label.service is None:
         return f"According to {label.by}, nothing was wrong."
-    return f"According to {label.by}, the root cause is in {label.service}."
+    return f"According to {label.by}, the root cause is in {text.listed(label.services)}."
 
 
 def open_suggestions(record: IncidentRecord) -> tuple[SuggestedCause, ...]:
@@ -109,7 +109,7 @@ def _asked_about(question: str, data: IncidentData) -> tuple[list[ServiceName], 
     known.update(each.service for each in record.anomalies)
     known.update(each.service for each in open_suggestions(record))
     known.update(each.service for each in (record.diagnosis.side_notes if record.diagnosis else ()))
-    known.update((record.label.service,) if record.label and record.label.service else ())
+    known.update(record.label.services if record.label else ())
     services = [ServiceName(name) for name in sorted(known)]
     named = [name for name in services if mentioned(asked, [ServiceName(name.lower())])]
     words = _parts(asked).difference(*map(_parts, named))
@@ -126,7 +126,7 @@ def _state_of(service: str, data: IncidentData) -> str:
     record, found = data.record, data.record.diagnosis
     is_over = record.incident.ended_at is not None
     if correction(record):
-        if record.label and record.label.service == service:
+        if record.label and service in record.label.services:
             return f"{service} {'was' if is_over else 'is'} affected by this incident."
     elif found and found.cause and found.cause.service == service:
         return _cause(found, data)

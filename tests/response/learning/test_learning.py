@@ -131,7 +131,7 @@ async def test_what_can_be_confirmed_is_what_the_person_saw_of_a_real_incident(t
         ):
             with pytest.raises(NotPossible, match=why):
                 await learning.confirm(IncidentId(id), "Ada", seen=seen)
-        label = await learning.confirm(ONE, "Ada", seen=label_view(await record_of(database)).diagnosis)
+        label = await learning.confirm(ONE, "Ada", seen=label_view(await record_of(database)).buttons[0].diagnosis)
         assert (label.service, label.kinds, label.unusable) == ("web", (), "")
 
 
