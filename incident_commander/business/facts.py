@@ -18,6 +18,7 @@ from ..domain.times import is_response, seconds_between, start_of
 from ..domain.traits import traits_of
 from ..store.chain import Archived
 from ..store.milestones import Milestone, Scope
+from .model_facts import MODEL_FACT_EVENTS, ModelFacts
 
 Ending = Literal["outage", "no_outage", "merged", "aborted"]
 Amounts = Literal["measured", "estimated", "all"]
@@ -65,6 +66,8 @@ class Facts:
         predicted: The deadline of each prediction of something that had not happened yet.
         scored: How many of those predictions were scored. It is None if no prediction of any kind was scored.
         averted: The deadlines of the predictions that did not come true, but would have if nobody had responded.
+        of_models: What language models did in a real incident, and the cause that a person gave. It is None if there
+            is neither.
     """
 
     id: IncidentId
@@ -99,6 +102,7 @@ class Facts:
     ai_usd: float | None = None
     default_prices: bool = False
     lost_minutes: tuple[tuple[str, Bounds], ...] = ()
+    of_models: ModelFacts | None = None
 
     @property
     def counts(self) -> bool:
@@ -169,6 +173,7 @@ class History:
             self.archived_at = event.occurred_at
         elif facts := self.incidents.get(event.incident_id):
             _add(facts, event)
+            _add_of_models(facts, event)
 
     def rescope(self, scope: Scope) -> bool:
         """Update an incident's scope and return whether it changed."""
@@ -236,6 +241,13 @@ def _add(facts: Facts, event: Milestone) -> None:
             facts.measuring_since = None
         case "impact.assessed":
             _assessed(facts, Assessment.model_validate(payload))
+
+
+def _add_of_models(facts: Facts, event: Milestone) -> None:
+    if event.kind in MODEL_FACT_EVENTS and not facts.practice:
+        facts.of_models = facts.of_models or ModelFacts()
+    if facts.of_models:
+        facts.of_models.add(event)
 
 
 def _status_changed(facts: Facts, event: Milestone) -> None:

@@ -19,6 +19,7 @@ from ..store.milestones import Milestone
 from ..store.risks import score
 from .facts import Amounts, Bounds, Facts, History
 from .figures import figures, money, risk_figures, total
+from .model_record import ModelRecord, model_records
 from .periods import Period
 from .trends import Step, steps_of
 
@@ -88,6 +89,7 @@ class Results(Value):
     Attributes:
         passed: Whether the ledger has entries from after the period.
         archived: Whether incidents were archived since the period began. Archived incidents are not counted.
+        models: The record of each language model that investigated a real incident of the period.
     """
 
     period: Period
@@ -96,6 +98,7 @@ class Results(Value):
     error_budgets: tuple[ErrorBudget, ...]
     passed: bool
     archived: bool
+    models: tuple[ModelRecord, ...] = ()
 
 
 class Trend(Value):
@@ -208,6 +211,7 @@ def results_of(history: History, period: Period, within: Within = None, amounts:
         error_budgets=tuple(each for each in _budgets(real, costs, period) if within is None or each.service in within),
         passed=history.last_at is not None and history.last_at >= period.end,
         archived=history.archived_at is not None and (period.start is None or period.start < history.archived_at),
+        models=model_records(real),
     )
 
 

@@ -141,6 +141,11 @@ class Step(Value):
     usage: tuple[Usage, ...] = ()
     invented: tuple[str, ...] = ()
 
+    @property
+    def model_calls(self) -> tuple[Usage, ...]:
+        """The usage records of the step's calls to a model, including the calls that failed."""
+        return tuple(each for each in self.usage if each.service is not None and each.task not in ("guard", "retrieve"))
+
 
 class ModelInvestigation(Value):
     """One investigation of an incident by a language model.
@@ -185,8 +190,7 @@ class ModelInvestigation(Value):
     @property
     def usage(self) -> tuple[Usage, ...]:
         """The usage records of all calls to a model, including the calls that failed."""
-        calls = (each for step in self.steps for each in step.usage)
-        return tuple(each for each in calls if each.service is not None and each.task not in ("guard", "retrieve"))
+        return tuple(each for step in self.steps for each in step.model_calls)
 
     @property
     def model(self) -> str:

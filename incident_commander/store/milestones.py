@@ -51,6 +51,11 @@ def _of_kinds(*kinds: EventKind, payload: bool = True, where: ColumnElement[bool
     return query if where is None else query.where(where)
 
 
+_IS_MODEL_CALL = _EVENT.payload.contains('"kind":"call"')
+"""The condition that a step of a model's investigation is a call. Other steps are long, and have no usage records.
+
+Text cannot cause a false match, because quotation marks are escaped in JSON strings.
+"""
 _BETWEEN = union_all(
     _of_kinds(
         "incident.opened", "incident.status_changed", "incident.edited", "approval.answered", "impact.compared",
@@ -61,6 +66,8 @@ _BETWEEN = union_all(
     _of_kinds("alert.resolved", "alert.expired", payload=False, where=_EVENT.actor != "ingest"),
     _of_kinds("postmortem.written", payload=False),
     _of_kinds("predictions.made", "predictions.scored", where=_EVENT.clock == "simulated"),
+    _of_kinds("model.finished", "cause.labelled", "label.withdrawn", where=_EVENT.clock == "wall"),
+    _of_kinds("model.step", where=(_EVENT.clock == "wall") & _IS_MODEL_CALL),
 )  # fmt: skip
 
 

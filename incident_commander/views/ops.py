@@ -30,6 +30,7 @@ from .incident import StageRow
 from .insights import InsightsView
 from .learning import LabelView, LearningView
 from .memory import MemoryView
+from .model.record import ModelRecordRow
 from .model.suggestions import SuggestionsView
 from .model.trace import TraceRow
 from .operator import (
@@ -180,6 +181,7 @@ class OpsView(Value):
     practice_figures: tuple[TrendRow, ...] = ()
     trend_plots: tuple[BarPlot, ...] = ()
     budgets: tuple[BudgetRow, ...] = ()
+    model_records: tuple[ModelRecordRow, ...] = ()
     period: PeriodView = PeriodView()
     executive: ExecutiveView = ExecutiveView()
     health: tuple[HealthRow, ...] = ()

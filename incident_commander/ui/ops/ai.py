@@ -8,6 +8,7 @@ from ...views.ai import AiServiceRow, AiWorldView, BudgetView, ModelRow, UsageLi
 from ..components.badges import chip, provenance
 from ..components.insights import insight
 from ..components.panels import columns, empty, folded_panel, muted, panel, rows
+from .model_record import MODEL_RECORD_HREF
 from .state import LiveState
 
 
@@ -20,6 +21,7 @@ def ai() -> rx.Component:
         name="ai-services",
         aside=rx.el.span(
             rx.el.span(LiveState.ai.summary, class_name="muted"),
+            rx.el.a("Model record", href=MODEL_RECORD_HREF, class_name="quiet-button"),
             rx.el.a("Connect AWS", href="/ops/setup#ai", class_name="secondary"),
             class_name="buttons",
         ),

@@ -19,6 +19,7 @@ from ..components.operator import control_form, for_operators, hidden, problem, 
 from ..components.panels import empty, expandable, fact, muted, panel, scrollable, table
 from ..hosting.links import server_link
 from ..operator import TOAST, OperatorState, act
+from .model_record import model_record
 from .state import LiveState, OpsState
 
 _SAVING = f"{TOAST}report"
@@ -42,7 +43,7 @@ class ReportState(OperatorState):
 
 
 def results() -> rx.Component:
-    """Render the figures of real and of practice incidents, each with its provenance, and the error budgets."""
+    """Render the figures of real and of practice incidents, the record of each model, and the error budgets."""
     choices = {"all": "All time", "7d": "7 days", "30d": "30 days", "month": "This month", "quarter": "This quarter"}
     budgets = table(("Service", "Objective", "Allowed", "Lost", "Used", "State"), LiveState.budgets, _budget)
     return _of_period(
@@ -55,6 +56,7 @@ def results() -> rx.Component:
             empty("No incident was opened in this period. ", rx.el.a("Connect your alerts", href="/ops/setup#alerts")),
         ),
         rx.cond(LiveState.trend_plots, panel("Trend", bar_plots(LiveState.trend_plots), name="trend")),
+        model_record(),
         panel(
             "Error budgets",
             rx.cond(

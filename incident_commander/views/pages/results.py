@@ -7,6 +7,7 @@ from ...business.periods import ALL, BadPeriod, Period, period_of
 from ...domain.texts import wording as text
 from ...store.manual_changes import NotPossible
 from ..markdown import as_html_around_figure
+from ..model.record import model_record_row
 from ..operations import Operations
 from ..ops import OpsView
 from ..reports.executive import executive_report
@@ -46,6 +47,7 @@ async def period_tab(operations: Operations, address: Address) -> OpsView:
         practice_figures=tuple(trend_rows(trend, practice=True, at=now).values()) if results.practice.incidents else (),
         trend_plots=trend_plots(trend.live),
         budgets=tuple(map(budget_row, results.error_budgets)),
+        model_records=tuple(map(model_record_row, results.models)),
     )
 
 

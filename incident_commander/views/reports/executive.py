@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 
 from ...agents.postmortem import plain
+from ...business.model_record import ModelRecord
 from ...business.periods import Period
 from ...business.results import EnvironmentResults, ErrorBudget, LedgerResults, ListedIncident, Trend
 from ...domain.base import Value
@@ -13,6 +14,7 @@ from ...domain.times import TO_RESOLVE
 from ...response.people.requests import PostmortemAsked
 from ...response.people.versions import Version, save_version, text_of, versions_of
 from ...store import Database
+from ..model.record import RECORD_TITLE, WHAT_COUNTS, model_record_row
 from ..results import BUDGETS_COUNT, TrendRow, budget_row, period_text, risk_rows, trend_rows
 from ..trend_plots import TREND_HEADING, trend_table
 
@@ -95,6 +97,7 @@ def executive_markdown(trend: Trend) -> str:
         parts += ["## Still open", _open(live)]
     if results.error_budgets:
         parts += ["## Error budgets", _budgets(results.error_budgets), BUDGETS_COUNT]
+    parts += _model_records(results.models)
     if results.practice.incidents:
         parts += ["## Practice", " ".join(_practice(results.practice.incidents, trend_rows(trend, practice=True)))]
     if live.incidents:
@@ -164,6 +167,18 @@ def _practice(count: int, rows: Mapping[str, TrendRow]) -> Iterator[str]:
     yield f"The figures above do not include {text.counted(count, 'simulated practice incident')}."
     if rows["mttr"].known:
         yield f"For practice incidents, the mean time to resolve was {rows['mttr'].text}."
+
+
+def _model_records(records: Sequence[ModelRecord]) -> Iterator[str]:
+    """Yield the section with each model's record, or nothing if no model investigated."""
+    if records:
+        yield from (f"## {RECORD_TITLE}", WHAT_COUNTS)
+    for row in map(model_record_row, records):
+        yield f"### {plain(row.model)} ({plain(row.source)})"
+        yield _table(["Figure", "This period", "Basis"], ([each.name, each.text, each.note] for each in row.figures))
+        if row.corrected:
+            cells = ([each.opened, plain(each.title, 120)] for each in row.corrected[:_LISTED])
+            yield _table(["Detected", "Newest corrected incidents"], cells)
 
 
 def _budgets(budgets: Iterable[ErrorBudget]) -> str:
