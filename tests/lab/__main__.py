@@ -94,14 +94,14 @@ def _parser() -> argparse.ArgumentParser:
     score.add_argument("--brief", action="store_true", help="leave out the result of each scenario")
     for reading in (replay, discover, score):
         reading.add_argument("--raw", action="store_true", help="use this machine's runs and trials, not the archive")
-    model = commands.add_parser("model", help="measure a language model's investigation on 50 incidents")
+    model = commands.add_parser("model", help="measure a language model's investigation on 80 incidents")
     actions = model.add_subparsers(dest="action", required=True)
     export = actions.add_parser("export", help="write the incidents as case folders")
     answers = actions.add_parser("score", help="score the answers that are saved beside the case folders")
     for action in (export, answers):
         action.add_argument("folder", type=Path)
         action.add_argument(
-            "--set", dest="sets", action="append", choices=("development", "held-out"), help="default: both"
+            "--set", dest="sets", action="append", choices=("development", "held-out", "hard"), help="default: all"
         )
     for scoring in (discover, score, answers):
         scoring.add_argument("--json", action="store_true", help="print the result as JSON")

@@ -135,11 +135,13 @@ async def replay(
 
 
 async def exported(system: System, recording: Recording, *, at_first_alert: bool = False) -> CaseFolder:
-    """Export the incident of a recording with one fault, just before the fault ends or at its first alert.
+    """Export the incident of a recording's last fault, just before the fault ends or at its first alert.
 
-    No agent runs. If several incidents are open, this is the first one that was opened after the fault began.
+    If faults overlap, the first of them counts, so that all are still on. No agent runs. If several incidents are open,
+    this is the first one that was opened after the fault began.
     """
-    (fault,) = recording.faults
+    last_began = max(each["on"] for each in recording.faults)
+    fault = min((each for each in recording.faults if each["off"] > last_began), key=lambda each: each["on"])
     alerted = (each["at"] for each in recording.requests if each["at"] > fault["on"] and _fires(each))
     at = min(alerted) + LAST_LOOK_SECONDS if at_first_alert else fault["off"] - LAST_LOOK_SECONDS
     async with _played(system, recording, at, diagnose=False, keep_cases=False) as server:

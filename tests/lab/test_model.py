@@ -53,7 +53,7 @@ def test_only_the_first_cause_and_the_models_own_words_count(address, model, exp
 def test_exported_cases_are_scored_from_the_answers_beside_them(tmp_path):
     fault, healthy = next(each for each in CASES if each.services), next(each for each in CASES if not each.services)
     cases = {"d01": f"eks/{fault.name}", "d02": f"eks/{healthy.name}", "d03": f"eks/{fault.name}"}
-    export(tmp_path / "set", cases)
+    export(tmp_path / "set", {name: lab_case(address) for name, address in cases.items()})
     for name, case, tokens in (("d01", fault, 10_000), ("d02", healthy, 20_000)):
         model = said("nothing_wrong") | {"distinct_tokens": tokens}
         (tmp_path / f"set/{name}.json").write_text(json.dumps(answer_to(case, tmp_path / name) | {"model": model}))

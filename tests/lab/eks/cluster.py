@@ -260,7 +260,7 @@ class Cluster(Objects):
                 counts["updatedReplicas"] = total
             item["status"] = counts | item.get("status", {})
         for item in self.find("Deployment"):
-            (replica_set,) = self.owned(item, "ReplicaSet")
+            replica_set = self.owned(item, "ReplicaSet")[0]  # any others are earlier revisions
             wanted, status = item["spec"]["replicas"], replica_set["status"]
             ready, created = status.get("readyReplicas", 0), item["metadata"]["creationTimestamp"]
             failures = status.get("conditions", [])

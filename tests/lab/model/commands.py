@@ -6,38 +6,53 @@ import statistics
 import sys
 import tempfile
 import tomllib
+from collections.abc import Mapping
 from dataclasses import asdict
 from pathlib import Path
 
 from incident_commander.telemetry.case_folder import read_case
 
 from ..recording import Json
+from .hard.labels import CASES as HARD_CASES
+from .hard.scoring import hard_score_text, score_hard
 from .marks import Mark, mark_model, mark_rules
-from .sources import lab_case
+from .sources import LabCase, lab_case
 
 SETS: dict[str, dict[str, str]] = tomllib.loads(Path(__file__).with_name("cases.toml").read_text())
+HARD = "hard"
 
 
 def run(asked: argparse.Namespace) -> None:
     """Run `export` or `score`."""
-    chosen = {name: cases for name, cases in SETS.items() if name in (asked.sets or SETS)}
+    chosen = [name for name in (*SETS, HARD) if not asked.sets or name in asked.sets]
     if asked.action == "export":
-        for name, cases in chosen.items():
-            export(asked.folder / name, cases)
+        for name in chosen:
+            export(asked.folder / name, _cases_of(name))
         return
-    scores = {name: score(asked.folder / name, cases) for name, cases in chosen.items()}
+    scores = {name: _score_of(name, asked.folder / name) for name in chosen}
     if not any(each["cases"] for each in scores.values()):
         raise SystemExit(f"{asked.folder} has no answers. Save the output of `diagnose --json` as SET/NAME.json.")
-    print(json.dumps(scores, indent=2) if asked.json else "\n\n".join(map(score_text, scores, scores.values())))
+    texts = ((hard_score_text if name == HARD else score_text)(name, scored) for name, scored in scores.items())
+    print(json.dumps(scores, indent=2) if asked.json else "\n\n".join(texts))
 
 
-def export(folder: Path, cases: dict[str, str]) -> None:
+def _cases_of(set_name: str) -> dict[str, LabCase]:
+    if set_name == HARD:
+        return {name: case.source for name, case in HARD_CASES.items()}
+    return {name: lab_case(address) for name, address in SETS[set_name].items()}
+
+
+def _score_of(set_name: str, folder: Path) -> Json:
+    return score_hard(folder, HARD_CASES) if set_name == HARD else score(folder, SETS[set_name])
+
+
+def export(folder: Path, cases: Mapping[str, LabCase]) -> None:
     """Write the cases that the folder does not have yet."""
     folder.mkdir(parents=True, exist_ok=True)
-    for name, address in cases.items():
+    for name, case in cases.items():
         if not (folder / name).exists():
             with tempfile.TemporaryDirectory(prefix=".unfinished-", dir=folder) as temporary:
-                lab_case(address).write(Path(temporary, name))
+                case.write(Path(temporary, name))
                 Path(temporary, name).rename(folder / name)
             print(f"Exported {folder / name}", file=sys.stderr)
 

@@ -37,7 +37,7 @@ def mark_rules(report: Json, case: LabCase, topology: Topology) -> Mark:
     defect = first.get("defect") or {}
     stated = report["headline"] or first["fault"].replace("_", " ")
     said = " ".join((service, stated, defect.get("what", ""), defect.get("fix", "")))
-    return Mark(_result({service}, said, case, topology), has_cause or is_located)
+    return Mark(result_of({service}, said, case, topology), has_cause or is_located)
 
 
 def mark_model(model: Json, case: LabCase, topology: Topology) -> Mark:
@@ -49,11 +49,17 @@ def mark_model(model: Json, case: LabCase, topology: Topology) -> Mark:
     if conclusion["outcome"] != "cause":
         return Mark("wrong component" if case.components else "right", is_confident)
     first = model["suggestions"][0]
-    names = {first["service"]} if first["is_monitored"] else _host_names(first["service"], case, topology)
-    return Mark(_result(names, f"{first['service']} {first['explanation']}", case, topology), is_confident)
+    names = names_in(first, case, topology)
+    return Mark(result_of(names, f"{first['service']} {first['explanation']}", case, topology), is_confident)
 
 
-def _result(names: set[str], said: str, case: LabCase, topology: Topology) -> Result:
+def names_in(cause: Json, case: LabCase, topology: Topology) -> set[str]:
+    """Return the spellings of the component that a model's cause names."""
+    return {cause["service"]} if cause["is_monitored"] else _host_names(cause["service"], case, topology)
+
+
+def result_of(names: set[str], said: str, case: LabCase, topology: Topology) -> Result:
+    """Return whether any of the names means a faulty component, and whether the text has the reason."""
     if all(case.meanings(name, topology).isdisjoint(case.components) for name in names):
         return "wrong component"
     return "right" if all(re.search(each, said, re.I | re.S) for each in case.reason) else "wrong reason"

@@ -5,7 +5,7 @@ import importlib
 import re
 import sys
 import zlib
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -21,6 +21,10 @@ from .. import archive, eks, systems
 from ..aws import reading
 from ..names import components_of
 from ..replay import exported
+from .hard import clusters
+from .hard.planting import PlantedLine, with_planted_lines
+
+_HARD_ACCOUNT = f"{__package__}.hard.account"
 
 
 @dataclass(frozen=True)
@@ -40,29 +44,41 @@ class LabCase:
     write: Callable[[Path], None]
 
 
-def lab_case(address: str) -> LabCase:
+def lab_case(address: str, planted: Sequence[PlantedLine] = ()) -> LabCase:
     """Return the case with an address such as `SYSTEM/FAULT`, `aws-ACCOUNT/FAULT` or `eks/CASE`.
 
-    `SYSTEM/FAULT@first` is the incident at its first alert, and not just before the fault ends.
+    `SYSTEM/FAULT@first` is the incident at its first alert, and not just before the fault ends. In a recording,
+    `FAULT` may also be a scenario with several faults, and `planted` is added to its logs. Such a scenario, and the
+    sources `aws-hard` and `eks-hard`, have their truth in the labels of the hard set.
     """
     source, name = address.split("/")
     if source == "eks":
         case = {each.name: each for each in eks.CASES}[name]
         return LabCase(case.services, case.reason, partial(_own_names, str.lower), case.write)
+    if source == "eks-hard":
+        return LabCase((), (), partial(_own_names, str.lower), partial(clusters.write_cluster, name))
+    if source == "aws-hard":
+        return _in_account(_HARD_ACCOUNT, name)
     if source.startswith("aws-"):
         return _in_account(source.removeprefix("aws-"), name)
-    return _recorded(source, name.removesuffix("@first"), name.endswith("@first"))
+    return _recorded(source, name.removesuffix("@first"), name.endswith("@first"), planted)
 
 
-def _recorded(source: str, name: str, at_first_alert: bool) -> LabCase:
+def _recorded(source: str, name: str, at_first_alert: bool, planted: Sequence[PlantedLine]) -> LabCase:
     system = systems.named(source)
-    fault = system.faults[name]
 
     def write(folder: Path) -> None:
-        write_case(folder, asyncio.run(exported(system, archive.load(system, name), at_first_alert=at_first_alert)))
+        recording = with_planted_lines(archive.load(system, name), planted)
+        write_case(folder, asyncio.run(exported(system, recording, at_first_alert=at_first_alert)))
 
+    def meanings(said: str, topology: Topology) -> frozenset[str]:
+        return components_of(said, system, topology)
+
+    if name in system.scenarios:
+        return LabCase((), (), meanings, write)
+    fault = system.faults[name]
     reason = tuple("|".join(map(re.escape, group)) for group in fault.words)
-    return LabCase(fault.components, reason, lambda said, topology: components_of(said, system, topology), write)
+    return LabCase(fault.components, reason, meanings, write)
 
 
 def _in_account(source: str, name: str) -> LabCase:
