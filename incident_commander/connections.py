@@ -39,7 +39,6 @@ if TYPE_CHECKING:
     from .ingest.queue_messages import Queue
     from .ingest.sqs import SqsConsumers
     from .reasoning.ai_services import AiServices
-    from .reasoning.model_catalogue import EndOfLifeCheck
     from .telemetry.aws import AwsSource
     from .telemetry.kubernetes import KubernetesSource
 
@@ -216,31 +215,15 @@ def ai_services_of(settings: Settings, database: Database) -> "AiServices | None
     if settings.ai == "off":
         return None
     from .reasoning.ai_services import AiServices, AiSettings
-    from .reasoning.endpoints.endpoint import endpoint_of
-    from .reasoning.investigation.team_knowledge import TeamKnowledge
-    from .reasoning.remembering import AgentCore, BedrockAgent
 
-    memory, agent, alias = settings.agentcore_memory_id, settings.diagnosis_agent_id, settings.diagnosis_agent_alias
-    return AiServices(
-        database,
-        AiSettings(
-            endpoint=endpoint_of(settings),
-            day_tokens=settings.ai_budget_day_tokens,
-            region=settings.ai_region,
-            guardrail=settings.ai_guardrail,
-            models=settings.model_ids,
-            incident_usd=settings.ai_budget_incident_usd,
-            day_usd=settings.ai_budget_day_usd,
-            knowledge_base=settings.knowledge_base_id,
-            q_business=settings.q_business_app_id,
-            agent_core=AgentCore(memory, settings.agentcore_namespace) if memory else None,
-            agent=BedrockAgent(agent, alias) if agent and alias else None,
-            runbooks=settings.runbooks_dir,
-            team=TeamKnowledge.of(settings),
-            investigation_tokens=settings.ai_investigation_tokens,
-            investigation_seconds=settings.ai_investigation_seconds,
-        ),
-    )
+    return AiServices(database, AiSettings.of(settings))
+
+
+def usage_limits_of(settings: Settings) -> Limits:
+    """Return the budgets that the usage reports show. The budget in tokens is left out if every price is known."""
+    is_priced = settings.ai == "off" or (settings.ai == "aws" and not settings.model_ids)
+    tokens = None if is_priced else settings.ai_budget_day_tokens
+    return Limits(incident_usd=settings.ai_budget_incident_usd, day_usd=settings.ai_budget_day_usd, day_tokens=tokens)
 
 
 def usage_of(settings: Settings, database: Database) -> UsageReports:
@@ -249,28 +232,7 @@ def usage_of(settings: Settings, database: Database) -> UsageReports:
     Raises:
         ModelsError, PricesError: a data file is invalid.
     """
-    is_priced = settings.ai == "off" or (settings.ai == "aws" and not settings.model_ids)
-    tokens = None if is_priced else settings.ai_budget_day_tokens
-    limits = Limits(incident_usd=settings.ai_budget_incident_usd, day_usd=settings.ai_budget_day_usd, day_tokens=tokens)
-    return UsageReports(database, limits, load_models(), load_prices())
-
-
-def end_of_life_check_of(settings: Settings) -> "EndOfLifeCheck | None":
-    """Create the check for models that are nearing their end of life. Return None unless IC_AI is `aws`.
-
-    Raises:
-        ModelsError: IC_MODEL_IDS is invalid.
-    """
-    if settings.ai != "aws":
-        return None
-    from .aws import Aws
-    from .aws import Limits as Patience
-    from .reasoning.model_catalogue import EndOfLifeCheck
-    from .reasoning.services import load_services
-
-    models = load_models().with_ids(settings.model_ids).models.values()
-    own = tuple(service.model for service in load_services() if service.model)
-    return EndOfLifeCheck(Aws(settings.ai_region or None, Patience(reads=2)), tuple(models), own)
+    return UsageReports(database, usage_limits_of(settings), load_models(), load_prices())
 
 
 def _clusters(settings: Settings) -> "tuple[KubernetesSource, ...]":

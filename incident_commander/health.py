@@ -12,6 +12,7 @@ from .domain.texts.wording import counted
 from .extensions.status import plugin_rows
 from .onboarding.checks import NO_POLICY, source_rows
 from .onboarding.live import LiveConnections
+from .onboarding.live_model import LiveModel
 from .paging.service import Notifications
 from .response.slack.questions import SlackAsking
 from .response.workers import Workers
@@ -33,8 +34,7 @@ async def health(
     asking: SlackAsking | None,
     sources: LiveConnections,
     queues: "SqsConsumers | None",
-    ai_services: "AiServices | None",
-    end_of_life: "EndOfLifeCheck | None",
+    model: LiveModel,
     notifications: Notifications,
     exports: Mapping[str, HealthRow],
     broken_parts: Callable[[], Awaitable[Sequence[HealthRow]]],
@@ -63,8 +63,7 @@ async def health(
         *sources.problems().values(),
         *plugin_rows(settings),
         *(queue_rows(queues.seen()) if queues is not None else ()),
-        *(faculty_rows(ai_services) if ai_services is not None else ()),
-        *((end_of_life_row(end_of_life),) if end_of_life is not None else ()),
+        *_model_rows(model),
         HealthRow.valid("policy", str(settings.policy_file)) if settings.policy_file else NO_POLICY,
     )
     # Errors quote commands with backticks for the terminal, and these rows are shown on pages.
@@ -100,6 +99,12 @@ def queue_rows(states: "Sequence[QueueState]") -> tuple[HealthRow, ...]:
     )
 
 
+def _model_rows(model: LiveModel) -> tuple[HealthRow, ...]:
+    if model.services is None:
+        return (model.problem,) if model.problem else ()
+    return (*faculty_rows(model.services), *((end_of_life_row(model.end_of_life),) if model.end_of_life else ()))
+
+
 def faculty_rows(ai_services: "AiServices") -> tuple[HealthRow, ...]:
     """Return the health row for the AI services, based on their most recent calls."""
     if (provider := ai_services.endpoint) is not None:
@@ -118,5 +123,5 @@ def faculty_rows(ai_services: "AiServices") -> tuple[HealthRow, ...]:
 
 
 def end_of_life_row(end_of_life: "EndOfLifeCheck") -> HealthRow:
-    """Return the health row for models that are nearing their end of life, as checked at startup."""
+    """Return the health row for models that are nearing their end of life, as checked when they were connected."""
     return HealthRow(name="end of life", state=end_of_life.state.state, detail=end_of_life.state.detail)

@@ -9,10 +9,14 @@ from pydantic import BaseModel, Field, ValidationError
 from ..domain.ports import RAISE_LIMIT, CallFailed
 from ..domain.texts.messages import first_mistake
 from .answers import MOST_OF_AN_ID
+from .bedrock_refusals import bedrock_remedy
 
 MOST_TOLD = 1_000
 """The maximum length, in characters, of a stored error message from AWS or from a proxy."""
 _NAMED = re.compile(r"not authorized to perform:? ([a-zA-Z0-9-]+:[A-Za-z0-9*]+)")
+_IAM_ACTIONS = {"bedrock-runtime:Converse": "bedrock:InvokeModel"}
+_IAM_PREFIXES = {"bedrock-runtime": "bedrock", "bedrock-agent-runtime": "bedrock"}
+"""The calls and the endpoints whose names differ from those in IAM."""
 _DENIED = frozenset(
     {
         "AccessDenied",
@@ -225,17 +229,26 @@ def _refused(call: str, refusal: _Refusal) -> AwsError:
     told, id = told[:MOST_TOLD], refusal.metadata.request_id[:MOST_OF_AN_ID]
     asked = f" (request {id})" if id else ""
     said = f"{call} was refused with {code or refusal.metadata.status}: {told}{asked}"
+    remedy = bedrock_remedy(call, told)
     # A throttle may have status 400, 429 or 503, so the code is checked first.
     if code in _THROTTLED or refusal.metadata.status == 429:
-        return Throttled(call, code, f"{said}; wait, or {RAISE_LIMIT}")
+        return Throttled(call, code, f"{said}; {remedy or f'wait, or {RAISE_LIMIT}'}")
     if refusal.metadata.status >= 500 or code in _FAULTS:
         return ServerFault(call, code, f"{said}; it may have been carried out, so check the present state")
     if code in _DENIED:
-        named = _NAMED.search(told)
-        permission = named.group(1) if named else call
-        return Denied(call, code, f"{said}; allow {permission} to the role that runs this", permission)
+        permission = _permission(call, told)
+        return Denied(call, code, f"{said}; {remedy or f'allow {permission} to the role that runs this'}", permission)
     if code in _CREDENTIALS:
         return NoCredentials(call, code, f"{said}; use valid credentials that have not expired")
     if refusal.metadata.status == 404 or _MISSING.search(code):
-        return NotFound(call, code, f"{said}; check the name, the account and the region")
-    return Rejected(call, code, f"{said}; check the values and the resource's state")
+        return NotFound(call, code, f"{said}; {remedy or 'check the name, the account and the region'}")
+    remedy = remedy or "check the values and the resource's state"
+    return Rejected(call, code, f"{said}; {remedy}")
+
+
+def _permission(call: str, message: str) -> str:
+    """Return the IAM action that a refusal names, or else the one that the call needs."""
+    if named := _NAMED.search(message):
+        return named.group(1)
+    service, _, operation = call.partition(":")
+    return _IAM_ACTIONS.get(call, f"{_IAM_PREFIXES.get(service, service)}:{operation}")

@@ -1,12 +1,16 @@
 """`incident-commander doctor`: checks the configuration and all dependencies, and suggests fixes for problems."""
 
+from collections.abc import Sequence
 from json import dumps
 from pathlib import Path
 
 import typer
 
+from ..domain.health import HealthRow
 from ..domain.release import RELEASE
 from ..domain.settings import Settings, read_settings
+from ..operating.saved_settings import with_saved_model
+from .checks.ai import model_test_row
 from .checks.report import examine
 from .options import AsJson
 
@@ -18,6 +22,9 @@ def doctor(
     ),
     deliver: bool = typer.Option(
         False, "--deliver", help="Send a low-priority test message to every channel and person, and to Slack."
+    ),
+    test_model: bool = typer.Option(
+        False, "--test-model", help="Have the model investigate a recorded incident. Its vendor charges for it."
     ),
     record: str | None = typer.Option(
         None,
@@ -45,6 +52,8 @@ def doctor(
         raise typer.BadParameter(
             f"--account {account!r} selects an IAM policy, so give --iam too", param_hint="--account"
         )
+    if test_model and any((iam, aws, services, kubernetes, deliver)):
+        raise typer.BadParameter("--test-model tests only the model; the only option that goes with it is --json")
     _reject_conflicts(
         iam=iam,
         aws=aws,
@@ -70,9 +79,10 @@ def doctor(
 
         passed = print_coverage(settings, as_json=json)
     elif aws:
-        passed = _check_aws_services(settings, record, as_json=json)
+        passed = _check_aws_services(with_saved_model(settings), record, as_json=json)
     else:
-        passed = _check_dependencies(settings, deliver=deliver, as_json=json)
+        rows = (model_test_row(settings),) if test_model else examine(settings, deliver=deliver)
+        passed = _print_rows(settings, rows, as_json=json)
     raise typer.Exit(0 if passed else 1)
 
 
@@ -103,9 +113,8 @@ def _check_aws_services(settings: Settings, record: str | None, *, as_json: bool
     return record_answers(settings, Path(record).expanduser(), as_json=as_json)
 
 
-def _check_dependencies(settings: Settings, *, deliver: bool, as_json: bool) -> bool:
+def _print_rows(settings: Settings, rows: Sequence[HealthRow], *, as_json: bool) -> bool:
     """Print the state of each dependency, and return whether none is down."""
-    rows = examine(settings, deliver=deliver)
     if as_json:
         checks = [row.model_dump(exclude={"unproven"}) | {"result": row.result} for row in rows]
         typer.echo(dumps({"checks": checks, "version": RELEASE.version, "commit": RELEASE.commit}))

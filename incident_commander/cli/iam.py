@@ -8,7 +8,7 @@ import typer
 from ..aws import Aws, AwsError, Limits
 from ..domain.permission import Where, policy_document
 from ..domain.settings import Settings
-from .installed import saved_settings
+from ..operating.saved_settings import saved_settings
 from .permissions import statements_for
 
 MANAGED_CHARACTERS, INLINE_CHARACTERS = 6_144, 10_240
@@ -17,9 +17,11 @@ MANAGED_CHARACTERS, INLINE_CHARACTERS = 6_144, 10_240
 
 def print_policy(settings: Settings, account: str) -> None:
     """Print the policy for the identity of this process, or for the role in an account."""
+    saved = saved_settings(settings)
+    settings = saved.with_model(settings)
     where = asyncio.run(where_asked(settings))
-    if saved := saved_settings(settings).prometheus:  # it may be Amazon Managed Prometheus
-        settings = settings.model_copy(update={"prometheus_url": saved.url, "prometheus_sigv4": ""})
+    if saved.prometheus:  # it may be Amazon Managed Prometheus
+        settings = settings.model_copy(update={"prometheus_url": saved.prometheus.url, "prometheus_sigv4": ""})
     statements = statements_for(settings, where, account)
     if not statements:
         typer.echo(

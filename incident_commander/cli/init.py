@@ -1,4 +1,4 @@
-"""`incident-commander init`: connects Prometheus and notifications, and writes starter files."""
+"""`incident-commander init`: connects Prometheus, a language model and notifications, and writes starter files."""
 
 import json
 from collections.abc import Awaitable, Callable, Sequence
@@ -15,18 +15,21 @@ from ..onboarding.changes import Changes
 from ..onboarding.checks import Discovery, discover
 from ..onboarding.corrections import Claim, unconfirmed
 from ..onboarding.entries import NotSaved
+from ..onboarding.model_entry import ModelForm
 from ..onboarding.origins import origin_of
 from ..onboarding.saved import load_saved
 from ..onboarding.snippets import NOTIFICATION_EXAMPLES, alertmanager_config
 from ..onboarding.starter_files import StarterFile, starter_files, starter_policy
 from ..operating.data_folder import prepare_data_folder
+from ..operating.saved_settings import saved_settings
 from ..store import Database, migrate
 from ..store.migrations import has_schema
 from ..store.upkeep.private_files import written_whole
 from ..store.url import shown_url
 from ..telemetry.unconfigured import NoTelemetry
 from ..views.coverage import CONFIRMING, graph_lines
-from .installed import on_database, person, saved_settings
+from .init_model import ModelStep
+from .installed import on_database, person
 
 _FROM_FILE = "Write @FILE to read it from a file."
 SEARCH_SECONDS = 120.0
@@ -41,26 +44,41 @@ def init(
     notify_url: Annotated[
         list[str] | None, typer.Option(help=f"A notification URL. {_FROM_FILE} Can be repeated.")
     ] = None,
+    model_provider: Annotated[
+        str, typer.Option(help="Connect a language model: aws, anthropic, or openai for any compatible endpoint.")
+    ] = "",
+    model: Annotated[str, typer.Option(help="The model's name. It is optional for anthropic.")] = "",
+    model_url: Annotated[str, typer.Option(help="The URL of the model's API. It is optional for anthropic.")] = "",
+    model_key: Annotated[str, typer.Option(help=f"The API key for that URL. {_FROM_FILE}")] = "",
+    model_region: Annotated[str, typer.Option(help="The AWS region, for aws.")] = "",
+    model_text: Annotated[
+        bool | None, typer.Option(help="Whether notifications, the card and Slack may contain the model's own text.")
+    ] = None,
     service: Annotated[
         list[str] | None, typer.Option(help="Add a service that has no metrics to the starter files. Can be repeated.")
     ] = None,
     folder: Annotated[Path, typer.Option(help="Where to write the starter files.")] = Path(),
     test: Annotated[bool, typer.Option(help="Test each connection before it is saved.")] = True,
     overwrite: Annotated[bool, typer.Option("--overwrite", help="Replace existing files without asking.")] = False,
-    no_input: Annotated[bool, typer.Option("--no-input", help="Ask no questions. A URL option implies this.")] = False,
+    no_input: Annotated[
+        bool, typer.Option("--no-input", help="Ask no questions. A URL or model option implies this.")
+    ] = False,
     by: Annotated[str, typer.Option(help="The name to record in the ledger. [default: the current user]")] = "",
 ) -> None:
-    """Connect Prometheus and notifications, and write starter files. Exits with 1 if something was not saved."""
+    """Connect Prometheus, a model and notifications, and write starter files. Exits with 1 if one was not saved."""
     if prometheus_token and not prometheus_url:
         raise typer.BadParameter("give --prometheus-url too", param_hint="--prometheus-token")
     url, token, notify_urls = _value(prometheus_url), _value(prometheus_token), list(map(_value, notify_url or ()))
-    settings, asks = read_settings(), not (no_input or url or notify_urls)
+    form = _model_form(model_provider, model_url, model, _value(model_key), model_region)
+    settings, asks = read_settings(), not (no_input or url or notify_urls or form or model_text is not None)
     is_new = _open_installation(settings)
-    steps = _Steps(settings, person(by), test)
+    steps, model_step = _Steps(settings, person(by), test), ModelStep(settings, person(by), test)
     if asks:
         steps.ask_for_prometheus()
+        model_step.ask()
         steps.ask_for_channels()
     saved = [steps.connect(url, token)] if url else []
+    saved.append(model_step.apply(form, model_text))
     saved += [steps.add_channel(each) for each in notify_urls]
     found = steps.discover()
     if lines := graph_lines(found.coverage):
@@ -73,6 +91,15 @@ def init(
     written = [each for each in files if _write(folder / each.name, each.text, overwrite=overwrite, asks=asks)]
     _print_next_steps(settings, folder, written, is_new=is_new)
     raise typer.Exit(0 if all(saved) and not is_unreadable else 1)
+
+
+def _model_form(provider: str, url: str, model: str, key: str, region: str) -> ModelForm | None:
+    """Return the model that the options describe, or None if they describe none."""
+    if not provider and any((url, model, key, region)):
+        raise typer.BadParameter("give it with the other options for a model", param_hint="--model-provider")
+    if provider == "aws" and any((url, model, key)):
+        raise typer.BadParameter("aws takes only --model-region; to replace its models, set IC_MODEL_IDS")
+    return ModelForm(provider, url, model, key, region) if provider else None
 
 
 def _policy_only() -> tuple[StarterFile, ...]:

@@ -7,18 +7,13 @@ import asyncio
 import contextlib
 import getpass
 from collections.abc import AsyncIterator, Awaitable, Callable
-from typing import TYPE_CHECKING, TypeVar
-
-from sqlalchemy.exc import SQLAlchemyError
+from typing import TypeVar
 
 from ..access import BadReason, reason_of
-from ..domain.settings import BadSettings, Settings, read_settings
-from ..operating.keys import LEDGER_FILE, database_of
-from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing, UnsupportedDatabase
+from ..domain.settings import Settings, read_settings
+from ..operating.keys import database_of
+from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
 from .exits import exit_on, fail
-
-if TYPE_CHECKING:
-    from ..onboarding.saved import Saved
 
 T = TypeVar("T")
 
@@ -73,36 +68,3 @@ def why(reason: str) -> str:
         return reason_of(reason)
     except BadReason as error:
         fail(f"{error}; give it with --reason")
-
-
-@contextlib.asynccontextmanager
-async def existing_database(settings: Settings) -> AsyncIterator[Database | None]:
-    """Open the database without creating it. Yield None if it is missing or unusable. `doctor` reports both cases."""
-    database = None
-    if settings.secret_key is not None or (settings.keys_dir / LEDGER_FILE).exists():
-        with contextlib.suppress(SchemaMissing, DatabaseUnusable, UnsupportedDatabase, LedgerKeyUnusable, BadSettings):
-            found = database_of(settings)
-            if found.file is None or found.file.exists():
-                await found.open()
-                database = found
-    try:
-        yield database
-    finally:
-        if database is not None:
-            await database.close()
-
-
-def saved_settings(settings: Settings) -> "Saved":
-    """Return the settings that were saved on the Setup page, on the On call page or with `init`.
-
-    If there is no usable database, the result is empty.
-    """
-    from ..onboarding.saved import NOTHING_SAVED, load_saved_with_routes  # Apprise loads slowly
-
-    async def read() -> "Saved":
-        async with existing_database(settings) as database:
-            with contextlib.suppress(SQLAlchemyError):  # an older schema, which the next start migrates
-                return NOTHING_SAVED if database is None else await load_saved_with_routes(database, settings)
-        return NOTHING_SAVED
-
-    return asyncio.run(read())

@@ -13,13 +13,14 @@ from ..domain.alert import Alert
 from ..domain.settings import Settings, read_settings
 from ..domain.texts import wording as text
 from ..ingest import parse_alertmanager
+from ..operating.saved_settings import saved_settings
 from ..paging.decisions.due_pages import DuePage
 from ..paging.decisions.explaining import Period, explain
 from ..paging.decisions.history import Condition
 from ..paging.routes.routing import Routing
 from ..paging.trial import UnknownRecipient, send_test
 from .checks.notifications import stored_state
-from .installed import person, saved_settings
+from .installed import person
 
 app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
 

@@ -11,11 +11,12 @@ from ..access.identity import accounts_of
 from ..access.overview import account_url, limit_warning, people
 from ..access.rights import BadRole
 from ..domain.settings import read_settings
+from ..operating.saved_settings import saved_settings
 from ..paging.on_call.subscriptions import revocation_reminder
 from ..paging.personal.losses import AccountChange, ChannelLoss, channel_loss
 from ..paging.routes.routing_file import RoutingError, RoutingFile, load_routing
 from .exits import exit_on
-from .installed import on_database, person, saved_settings
+from .installed import on_database, person
 from .options import By
 
 T = TypeVar("T")

@@ -13,12 +13,12 @@ from ..domain.risk import HISTORY, CapacityPort, Risk
 from ..domain.settings import Settings, read_settings
 from ..domain.telemetry import Window
 from ..onboarding.saved import Saved
+from ..operating.saved_settings import existing_database, saved_settings
 from ..risks.assessing import readings_of
 from ..risks.coverage import covered
 from ..risks.reading import MOST_QUERIES, SWITCHES, is_scanned
 from ..telemetry.unconfigured import NoTelemetry
 from ..views.terminal import gap_lines, printable, wrapped
-from .installed import existing_database, saved_settings
 from .options import AsJson
 
 

@@ -18,6 +18,7 @@ from ..composition.recorded_model import RecordedModel
 from ..domain.ballot import Voter
 from ..domain.fault import VoterFault
 from ..domain.settings import Settings, read_settings
+from ..operating.saved_settings import with_saved_model
 from ..replay.case_export import practice_case
 from ..replay.recording import Recording, write_recording
 from ..replay.run_report import RunReport
@@ -98,7 +99,8 @@ def record(
     figures, made_to_fail = _assumed(assumes or []), chosen_faults(faults)
     if not out.parent.is_dir():
         fail(f"{out} cannot be written: there is no folder {out.parent}; create it first")
-    model = recorded_model(read_settings(), services, record_to, replay_from)
+    settings = with_saved_model(read_settings()) if "model" in services else read_settings()
+    model = recorded_model(settings, services, record_to, replay_from)
     log_to_stderr()
     tell: Tell = _print_progress if progress else lambda _: None
     tell(begun("start", "A practice company is being set up"))
@@ -183,9 +185,12 @@ async def _commander_for_one_run(
             secret_key=None,
             retention_days=None,
             otlp_endpoint="",
-            ai="aws" if "aws" in services else read_settings().ai if model else "off",
+            ai="aws" if "aws" in services else "off",
             ai_practice=services != "local",
         )
+        if model is not None and "aws" not in services:
+            endpoint = ("ai", "ai_base_url", "ai_model", "ai_api_key")
+            settings = settings.model_copy(update={name: getattr(model.settings, name) for name in endpoint})
         # Memory is off, so that the result depends only on the scenario and seed, not on earlier runs.
         built = build(settings, awaited=True, assumptions=figures, memory="off", recorded_model=model)
         async with running(built) as commander:

@@ -12,7 +12,7 @@ from pydantic.fields import FieldInfo
 
 from ..domain.settings import RECORDINGS, Settings, read_settings, variable_of
 from ..operating.preflight import ignored_settings
-from .installed import saved_settings
+from ..operating.saved_settings import saved_settings
 
 CHECKOUT = RECORDINGS.parents[1]
 _PAGE = """\
@@ -23,8 +23,8 @@ the folder where you start it. Restart the server after a change.
 
 - Write lists and objects as JSON, for example `IC_AWS_REGIONS='["eu-west-1"]'`.
 - An empty value is the same as an unset variable. A misspelt `IC_` variable causes a warning with the correct name.
-- You can also save Prometheus and notification channels on the [Setup page](../how-to/setup.md). A variable takes
-    precedence over a saved value.
+- You can also save Prometheus, a language model and notification channels on the [Setup page](../how-to/setup.md). A
+    variable takes precedence over a saved value.
 - [File formats](file-formats.md) describes the files that settings refer to.
 
 `incident-commander settings` prints the current values, and `incident-commander doctor` tests them.

@@ -9,6 +9,7 @@ import typer
 
 from ..domain.permission import policy_document
 from ..domain.settings import Settings, read_settings
+from ..operating.saved_settings import with_saved_model
 from ..reasoning.setup.parts import Document, Step
 from .exits import fail
 from .installed import has_database, open_database
@@ -37,7 +38,7 @@ def aws(
     unknown = [name for name in only or () if name not in PARTS]
     if unknown:
         fail(f"there is no part {unknown[0]!r}; --only takes {', '.join(PARTS)}")
-    settings = read_settings()
+    settings = with_saved_model(read_settings())
     found = asyncio.run(_set_up(settings, only or [], agent_role, alarm_topic, apply=apply, show=not json))
     if json:
         typer.echo(codec.dumps({"steps": [step.model_dump(mode="json") for step in found]}))

@@ -1,6 +1,7 @@
 """Creates every service from the settings and connects them."""
 
 from datetime import timedelta
+from functools import partial
 
 from ..access import Attempts, Authenticator, token_source
 from ..access.identity import Identity
@@ -10,7 +11,6 @@ from ..domain.settings import Settings
 from ..domain.telemetry import Signal
 from ..ingest import Sns
 from ..manual.route import ManualRoute
-from ..response.model_investigations import ModelQueue
 from ..response.people.permission import Permission
 from ..risks.scan import KEPT, Scanner
 from ..sandbox import Assumptions
@@ -65,6 +65,7 @@ def build(
     base = build_foundation(settings, awaited=awaited)
     environments = build_environments(base, assumptions, services, without)
     models = build_models(base, recorded_model)
+    environments.connections.followers.append(models.live.use)
     response = build_response(base, environments, models, memory or settings.memory)
     operations, slack = build_operations(base, environments, models, response)
     permission = Permission(Identity(settings, base.database, access))
@@ -97,17 +98,14 @@ def build(
         asking=slack.asking,
         sources=environments.connections,
         queues=response.queues,
-        ai_services=models.services,
-        end_of_life=models.end_of_life,
+        model=models.live,
         notifications=operations.notifications,
         lost_alerts=lost_alerts,
         permission=permission,
         exports=response.exports,
         assessor=response.assessor,
         overrides=operations.overrides,
-        model_queue=ModelQueue(models.investigations, response.stages.case_at, environments)
-        if models.investigations
-        else None,
+        model_queue=partial(models.run_queue, response.stages, environments),
         slack_threads=slack.threads,
         scanner=Scanner(
             base.database,

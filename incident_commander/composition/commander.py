@@ -12,13 +12,14 @@ from ..domain.health import HealthRow
 from ..domain.settings import Settings
 from ..ingest import Intake
 from ..onboarding.live import LiveConnections
+from ..onboarding.live_model import LiveModel
+from ..operating.jobs import Job
 from ..operating.leadership import Leadership
 from ..paging.on_call.overrides import Overrides
 from ..paging.service import Notifications
 from ..response.follow_up import FollowUp
 from ..response.lifecycle import Lifecycle
 from ..response.manual import ManualControl
-from ..response.model_investigations import ModelQueue
 from ..response.people.permission import Permission
 from ..response.slack.questions import SlackAsking
 from ..response.spreading.dispatcher import Dispatcher
@@ -36,8 +37,6 @@ if TYPE_CHECKING:
     from ..actions.journal import JournalExecutor
     from ..actions.routing import RoutingExecutor
     from ..ingest.sqs import SqsConsumers
-    from ..reasoning.ai_services import AiServices
-    from ..reasoning.model_catalogue import EndOfLifeCheck
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,14 +65,13 @@ class Commander:
     asking: SlackAsking | None
     sources: LiveConnections
     queues: "SqsConsumers | None"
-    ai_services: "AiServices | None"
-    end_of_life: "EndOfLifeCheck | None"
+    model: LiveModel
     notifications: Notifications
     lost_alerts: LostAlerts
     permission: Permission
     exports: dict[str, HealthRow]
     assessor: Assessor
     overrides: Overrides
-    model_queue: ModelQueue | None
+    model_queue: Job
     slack_threads: SlackThreads | None
     scanner: Scanner

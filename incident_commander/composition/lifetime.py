@@ -63,18 +63,14 @@ async def running(commander: Commander, *, wait: bool = True) -> AsyncIterator[C
             every(LOAD_SECONDS, commander.overrides.load),
             every(RELOAD_SECONDS, commander.sources.reload),
             every(RELOAD_SECONDS, commander.operations.personal_channels.load),
+            every(RELOAD_SECONDS, commander.model.prepare),
             commander.analysts.warm,
             commander.sources.check,
             commander.lost_alerts.run,
             lambda: commander.notifications.stand_by(lambda: leadership.leads),
             lambda: commander.notifications.reload(lambda: leadership.leads),
         ]
-        if commander.ai_services is not None:
-            stack.callback(commander.ai_services.close)
-            jobs += (commander.ai_services.open, commander.ai_services.warm)
-        if commander.end_of_life is not None:
-            stack.callback(commander.end_of_life.close)
-            jobs.append(commander.end_of_life.look)
+        stack.callback(commander.model.close)
         if commander.queues is not None:
             stack.callback(commander.queues.close)
             jobs.append(commander.queues.run)

@@ -1,39 +1,51 @@
-"""Creates the services that use language models, if the settings configure any."""
+"""Creates the services that use the connected language model, and replaces them when the model changes."""
 
+import asyncio
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
-from ..connections import ai_services_of, end_of_life_check_of
+from ..domain.ports import Environments
+from ..onboarding.live_model import LiveModel
 from ..response.ai_advisor import AiAdvisor
-from ..response.model_investigations import ModelInvestigations
+from ..response.model_investigations import LOOK_SECONDS, ModelInvestigations, ModelQueue
+from ..response.models_in_use import ModelsInUse
+from ..response.stages import Stages
 from .foundation import Foundation
 from .recorded_model import RecordedModel
-
-if TYPE_CHECKING:
-    from ..reasoning.ai_services import AiServices
-    from ..reasoning.model_catalogue import EndOfLifeCheck
 
 
 @dataclass(frozen=True, slots=True)
 class Models:
-    """The services that use language models. Each is None unless the settings enable it."""
+    """The connected model, and the services through which the stages use it."""
 
-    services: "AiServices | None" = None
-    advisor: AiAdvisor | None = None
-    investigations: ModelInvestigations | None = None
-    end_of_life: "EndOfLifeCheck | None" = None
+    live: LiveModel
+    in_use: ModelsInUse
+
+    async def run_queue(self, stages: Stages, environments: Environments) -> None:
+        """Have each connected model investigate the open incidents, until cancelled. Only the leader runs this."""
+        while True:
+            if (investigations := self.in_use.investigations) is not None:
+                await self._run_with(investigations, stages, environments)
+            await asyncio.sleep(LOOK_SECONDS)
+
+    async def _run_with(self, investigations: ModelInvestigations, stages: Stages, environments: Environments) -> None:
+        await self.live.retry_unanswered()
+        queue = ModelQueue(investigations, stages.case_at, environments)
+        await queue.run(lambda: self.in_use.investigations is investigations)
 
 
 def build_models(base: Foundation, recorded: RecordedModel | None = None) -> Models:
     """Create the services without calling a model."""
-    settings = base.settings
-    if (services := ai_services_of(settings, base.database)) is None:
-        return Models(end_of_life=end_of_life_check_of(settings))
-    return Models(
-        services=services,
+    live, in_use = LiveModel(base.database, base.settings, base.message_text), ModelsInUse()
+
+    def connect() -> None:
+        settings, services = live.settings, live.services
+        if services is None:
+            in_use.advisor = in_use.investigations = None
+            return
         # No stage waits for a model of another endpoint.
-        advisor=AiAdvisor(services, settings.ai_practice, settings.memory != "off") if settings.ai == "aws" else None,
-        investigations=ModelInvestigations(
+        is_aws = settings.ai == "aws"
+        in_use.advisor = AiAdvisor(services, settings.ai_practice, settings.memory != "off") if is_aws else None
+        in_use.investigations = ModelInvestigations(
             base.database,
             services.investigator if recorded is None else recorded.investigator(base.database),
             services.guard,
@@ -41,6 +53,7 @@ def build_models(base: Foundation, recorded: RecordedModel | None = None) -> Mod
             base.catalogue,
             settings.ai_practice,
             even_if_confirmed=recorded is not None,
-        ),
-        end_of_life=end_of_life_check_of(settings),
-    )
+        )
+
+    live.follow(connect)
+    return Models(live, in_use)

@@ -69,9 +69,8 @@ class Investigations:
             every(REFRESH_SECONDS, commander.sources.refresh),
             every(retention.EVERY_SECONDS, lifecycle.engine.forget),
             partial(spreading.dispatch, commander),
+            commander.model_queue,
         ]
-        if commander.model_queue is not None:
-            jobs.append(commander.model_queue.run)
         follow_up.open()  # its first check covers all incidents, including those that arrived in the meantime
         try:
             executor_id = f"{self._installation}-{secrets.token_hex(4)}"

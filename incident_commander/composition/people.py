@@ -5,7 +5,7 @@ from datetime import timedelta
 from functools import partial
 
 from ..backtest.service import Backtesting
-from ..connections import slack_of, usage_of
+from ..connections import slack_of, usage_limits_of, usage_of
 from ..domain.health import HealthRow
 from ..health import health
 from ..onboarding.changes import Changes
@@ -49,15 +49,15 @@ def build_operations(
 ) -> tuple[Operations, SlackServices]:
     """Create the services that handle user actions from the pages, the API and Slack."""
     settings, database, lifecycle, stages = base.settings, base.database, response.lifecycle, response.stages
-    routing, connections, ai = environments.routing, environments.connections, models.services
+    routing, connections, model = environments.routing, environments.connections, models.live
     manual = ManualControl(database, lifecycle.answer_approval, timedelta(minutes=settings.close_silence_minutes))
     approvals = Approvals(database, base.catalogue, lifecycle.answer_approval, routing)
     api = settings.backend_url.rstrip("/")
     notifications = Notifications(database, routing, base.page, api=api, routes_file=settings.notify_file)
     slack = slack_of(settings)
     asking = SlackAsking(database, approvals.pending, slack, base.page) if slack else None
-    model, changes = ai.endpoint if ai else None, Changes(database, settings)
-    parts = (base.analysts, asking, connections, response.queues, ai, models.end_of_life, notifications)
+    changes = Changes(database, settings)
+    parts = (base.analysts, asking, connections, response.queues, model, notifications)
     risks = RiskService(
         database, lambda: connections.environment.capacities, timedelta(minutes=settings.risk_scan_minutes)
     )
@@ -96,22 +96,27 @@ def build_operations(
         health=partial(health, settings, database, *parts, response.exports, broken_parts),
         public_keys=base.voters.public_keys,
         rule=base.quorum,
-        ai_services=(*([endpoint_state(model.endpoint)] if model else []), *configured(settings.model_dump())),
-        paused_ai_services=(lambda: ()) if ai is None else ai.resting,
-        conversations=_conversations(base, environments, models, response),
+        ai_services=(),
+        paused_ai_services=model.resting,
+        conversations=Conversations(database, None),
     )
+    model.follow(partial(_use_model, operations, environments, models, response))
     return operations, SlackServices(slack, asking, _threads(base, operations, slack))
 
 
-def _conversations(
-    base: Foundation, environments: AllEnvironments, models: Models, response: Response
-) -> Conversations:
-    if models.investigations is None:
-        return Conversations(base.database, None)
-    from ..response.model_answers import ModelAnswers  # the clients of models load slowly
+def _use_model(operations: Operations, environments: AllEnvironments, models: Models, response: Response) -> None:
+    """Make the pages show the connected model, and let it answer questions."""
+    settings, services = models.live.settings, models.live.services
+    endpoints = [endpoint_state(services.endpoint.endpoint)] if services and services.endpoint else []
+    operations.ai_services = (*endpoints, *configured(settings.model_dump()))
+    operations.usage.limits = usage_limits_of(settings)
+    operations.conversations.model = None
+    if (investigations := models.in_use.investigations) is not None:
+        from ..response.model_answers import ModelAnswers  # the clients of models load slowly
 
-    answers = ModelAnswers(models.investigations, response.stages, environments, environments.connect)
-    return Conversations(base.database, answers)
+        operations.conversations.model = ModelAnswers(
+            investigations, response.stages, environments, environments.connect
+        )
 
 
 def _threads(base: Foundation, operations: Operations, slack: SlackOverHttps | None) -> SlackThreads | None:

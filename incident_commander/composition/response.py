@@ -108,12 +108,11 @@ def _stages(
         notifier=AppriseNotifier(settings.notify_urls),
         expire=intake.expire,
         approval_wait=timedelta(hours=settings.approval_wait_hours),
-        advisor=models.advisor,
+        models=models.in_use,
         same_cause=SameCause(database, merge_incidents),
         assess=assessor.assess,
-        configuration=_configuration(settings, with_ai=models.advisor is not None),
+        configuration=_configuration(settings, with_ai=settings.ai == "aws"),
         learning=learning,
-        model_investigations=models.investigations,
     )
 
 

@@ -3,9 +3,10 @@
 import ipaddress
 import json
 import re
+from collections.abc import Mapping
 from decimal import Decimal
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Literal, Self
 from urllib.parse import urlsplit
 
 from pydantic import (
@@ -15,6 +16,7 @@ from pydantic import (
     DirectoryPath,
     Field,
     JsonValue,
+    PrivateAttr,
     SecretStr,
     ValidationError,
 )
@@ -32,6 +34,9 @@ from .plan import ActionName
 from .plugins import PluginChoice
 from .texts.env_file import env_values
 from .texts.urls import Network, Origin, PublicUrl, origin_of
+
+REGION_PATTERN = r"^$|^[a-z]{2,4}(-[a-z]+)+-\d$"
+"""Matches the name of an AWS region, or an empty string."""
 
 PACKAGE = Path(__file__).resolve().parents[1]
 PROJECT = PACKAGE / "project-files" if (PACKAGE / "project-files").is_dir() else PACKAGE.parent
@@ -407,7 +412,7 @@ class Settings(BaseSettings):
     ai: Literal["off", "aws", "openai", "anthropic"] = Field(
         default="off",
         description="The provider of language models for real incidents: `off`, `aws`, `anthropic`, or `openai` for "
-        "any OpenAI-compatible API.",
+        "any OpenAI-compatible API. If it is set, even to `off`, a model that was saved on the Setup page is not used.",
     )
     ai_base_url: str = Field(
         default="",
@@ -455,12 +460,13 @@ class Settings(BaseSettings):
     )
     ai_text_in_messages: bool = Field(
         default=False,
-        description="Whether notifications, the card and Slack may contain the model's own title and summary.",
+        description="Whether notifications, the card and Slack may contain the model's own title and summary. If "
+        "unset, the answer that was saved on the Setup page applies.",
     )
     ai_practice: bool = Field(default=False, description="Whether practice incidents use AI services too.")
     ai_region: str = Field(
         default="",
-        pattern=r"^$|^[a-z]{2,4}(-[a-z]+)+-\d$",
+        pattern=REGION_PATTERN,
         description="The AWS region of the AI services, such as `eu-west-1`. If unset, the default region of the "
         "AWS configuration is used.",
     )
@@ -652,6 +658,8 @@ class Settings(BaseSettings):
         "are dry runs.",
     )
 
+    _saved: frozenset[str] = PrivateAttr(default=frozenset())
+
     @classmethod
     def settings_customise_sources(
         cls,
@@ -667,6 +675,20 @@ class Settings(BaseSettings):
         """
         named = isinstance(dotenv_settings, DotEnvSettingsSource) and dotenv_settings.env_file != ()
         return init_settings, env_settings, dotenv_settings if named else _EnvFile(settings_cls, env_file=".env")
+
+    def with_saved(self, values: Mapping[str, object]) -> Self:
+        """Return a copy with values that an admin has saved, on the Setup page or with `init`."""
+        combined = self.model_copy(update=values)
+        combined._saved = self._saved | frozenset(values)
+        return combined
+
+    def is_saved(self, name: str) -> bool:
+        """Return whether a setting has a saved value."""
+        return name in self._saved
+
+    def is_given(self, name: str) -> bool:
+        """Return whether the environment sets a setting, even to its default. It then overrides a saved value."""
+        return name in self.model_fields_set and not self.is_saved(name)
 
     def resolved_archive_dir(self) -> Path:
         """Return the folder for archived incidents.

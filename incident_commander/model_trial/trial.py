@@ -25,6 +25,7 @@ from ..domain.reasoning import Answered, Asked, Guarded
 from ..domain.settings import Settings, read_settings
 from ..domain.telemetry import AlertSignal, Observations
 from ..operating.logs import log_to_stderr
+from ..operating.saved_settings import with_saved_model
 from ..reasoning.ai_services import AiServices
 from ..reasoning.answers_file import Answers, RecordedChat
 from ..reasoning.endpoints.endpoint import endpoint_of
@@ -56,12 +57,12 @@ def trying(
         NoModel, BadSettings, AnswersFileError: The trial cannot start.
     """
     # MCP servers would describe the present, not the incident.
-    settings = None if replay and not record else read_settings().model_copy(update={"mcp_servers_file": None})
+    unused = {"mcp_servers_file": None}
+    settings = None if replay and not record else with_saved_model(read_settings()).model_copy(update=unused)
     if settings is not None and settings.ai == "off":
         raise NoModel(
-            "No language model is configured. Set IC_AI to aws, openai or anthropic, "
-            "as docs/integrations/model-endpoints.md "
-            "describes, or use recorded answers with --replay FILE."
+            "No language model is configured. Connect one with `incident-commander init`, set IC_AI as "
+            "docs/integrations/model-endpoints.md describes, or use recorded answers with --replay FILE."
         )
     if find_spec("strands") is None:
         raise NoModel("An investigation by a model needs the Strands package. Install incident-commander[ai].")

@@ -3,6 +3,7 @@
 import secrets
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from ..domain.event import INSTALLATION
 from ..domain.settings import Settings
@@ -15,12 +16,18 @@ from ..telemetry.sources import Sources, with_prometheus
 from .checks import Discovery, discover
 from .corrections import Claim, saved_claims, statements_of
 from .entries import NotSaved, channel_entry, prometheus_entry
+from .model_entry import ModelForm, model_entry
 from .origins import origin_of
 from .saved import SavedChannel, SavedValues, load_saved
+
+if TYPE_CHECKING:
+    from .model_check import ModelCheck, Report
 
 MOST_CHANNELS, MOST_STATEMENTS = 20, 1000
 NEW_METRICS = "saved/new metrics"
 """The storage key of the flag that tells the leader to reinvestigate open incidents."""
+_OFF_BY_DEFAULT = ("ai", "ai_text_in_messages")
+"""The settings that take precedence even if the environment switches them off."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +109,50 @@ class Changes:
             await values.put_channels(tuple(each for each in channels if each.name != name))
             await _record(unit, by, f"removed the notification channel {name}")
 
+    async def connect_model(
+        self, by: str, form: ModelForm, text_in_messages: bool | None, report: "Report | None"
+    ) -> "ModelCheck | None":
+        """Test a language model, and save it unless it cannot be used. A wrong answer does not prevent saving.
+
+        Args:
+            text_in_messages: Whether messages may contain the model's text, or None to leave that as it is.
+            report: Receives the progress of the test. If it is None, the test is skipped and None is returned.
+        """
+        self._require_unset("ai")
+        if text_in_messages is not None:
+            self._require_unset("ai_text_in_messages")
+        entry = model_entry(form, (await load_saved(self.database, self.settings)).model, self.settings)
+        checked = None
+        if report is not None:
+            from .model_check import check_model  # The clients of models load slowly.
+
+            checked = await check_model(self.database, entry.applied_to(self.settings), report)
+            if checked.state == "down":
+                raise NotSaved(f"Nothing was saved. {checked.detail}")
+        async with self.database.write() as unit:
+            await SavedValues(self.database, unit).put_model(entry)
+            await _record(unit, by, f"connected {entry.name}")
+            if text_in_messages is not None:
+                await self._put_message_text(unit, by, text_in_messages)
+        return checked
+
+    async def disconnect_model(self, by: str) -> None:
+        """Remove the saved language model and its key."""
+        self._require_unset("ai")
+        async with self.database.write() as unit:
+            values = SavedValues(self.database, unit)
+            saved = await values.read(self.settings)
+            if saved.model is None and "ai" not in saved.unreadable:
+                raise NotSaved("No language model is saved.")
+            await values.put_model(None)
+            await _record(unit, by, "disconnected the language model")
+
+    async def choose_message_text(self, by: str, is_allowed: bool) -> None:
+        """Save whether notifications, the card and Slack may contain the model's own text."""
+        self._require_unset("ai_text_in_messages")
+        async with self.database.write() as unit:
+            await self._put_message_text(unit, by, is_allowed)
+
     async def state(self, by: str, claims: Sequence[Claim]) -> None:
         """Save confirmed or corrected items. They replace what is saved about the same subjects and their aliases."""
         subjects, aliases = {c.subject for c in claims}, {c.value.lower() for c in claims if c.about == "alias"}
@@ -125,8 +176,13 @@ class Changes:
             await values.put_services(statements_of(kept))
             await _record(unit, by, f"undid the statement that {sentence}" if sentence else "undid all statements")
 
+    async def _put_message_text(self, unit: Unit, by: str, is_allowed: bool) -> None:
+        await SavedValues(self.database, unit).put_text_in_messages(is_allowed)
+        await _record(unit, by, f"{'allowed' if is_allowed else 'disallowed'} the model's text in messages")
+
     def _require_unset(self, setting: str) -> None:
-        if getattr(self.settings, setting):
+        is_set = self.settings.is_given(setting) if setting in _OFF_BY_DEFAULT else getattr(self.settings, setting)
+        if is_set:
             raise NotSaved(f"This is set by {origin_of(setting)}, which takes precedence. Change it there.")
 
 

@@ -2,10 +2,9 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 
-from ..domain.event import NewEvent
 from ..domain.health import HealthRow
 from ..domain.ports import Environment
 from ..domain.settings import Settings
@@ -17,12 +16,12 @@ from ..telemetry.source import Source, SourceState
 from ..telemetry.sources import Sources, with_prometheus
 from .changes import NEW_METRICS
 from .corrections import with_corrections
-from .saved import NOTHING_SAVED, Part, SavedChannel, SavedPrometheus, load_saved, problem_row
+from .investigations import request_investigations
+from .saved import NOTHING_SAVED, Part, Saved, SavedChannel, SavedPrometheus, load_saved, problem_row
 
 RELOAD_SECONDS = 1.0
 RETIRED_SECONDS = 3600.0
 """How long a replaced source stays open, because a running investigation or verification might still be using it."""
-_INCIDENTS_PER_TRANSACTION = 200
 
 
 class LiveConnections:
@@ -34,6 +33,7 @@ class LiveConnections:
     Attributes:
         environment: The environment of real incidents. It is replaced when Prometheus or a correction is saved.
         listeners: Callbacks that receive each new environment.
+        followers: Callbacks that receive the saved settings after each reload.
     """
 
     def __init__(
@@ -46,6 +46,7 @@ class LiveConnections:
         self.environment = environment
         self.saved = NOTHING_SAVED
         self.listeners: list[Callable[[Environment], None]] = []
+        self.followers: list[Callable[[Saved], Awaitable[None]]] = []
         self._unusable: dict[Part, str] = {}
         self._prometheus: PrometheusSource | None = None
         self._retired: list[tuple[float, Source]] = []
@@ -63,6 +64,8 @@ class LiveConnections:
             before, self.saved = self.saved, saved
             if (saved.prometheus, saved.services) != (before.prometheus, before.services):
                 self._combine()
+            for follower in self.followers:
+                await follower(saved)
             while self._retired and self._retired[0][0] < time.monotonic():
                 await self._retired.pop(0)[1].close()
 
@@ -78,19 +81,7 @@ class LiveConnections:
             incidents = await unit.incidents.unfinished(practice=False)
         await self.reload()
         waiting = [each.id for each in incidents if self.saved.prometheus and each.verdict in (None, "inconclusive")]
-        for start in range(0, len(waiting), _INCIDENTS_PER_TRANSACTION):
-            async with self._database.write() as unit:
-                for incident_id in waiting[start : start + _INCIDENTS_PER_TRANSACTION]:
-                    event = NewEvent(
-                        key=f"{incident_id}/investigation.requested/metrics/{request['id']}",
-                        incident_id=incident_id,
-                        kind="investigation.requested",
-                        actor="response",
-                        clock="wall",
-                        occurred_at=self._database.now(),
-                        payload={"reason": "metrics were connected"},
-                    )
-                    await unit.ledger.append_once(event)
+        await request_investigations(self._database, waiting, f"metrics/{request['id']}", "metrics were connected")
         async with self._database.write() as unit:
             if await unit.values.get(NEW_METRICS) == request:
                 await unit.values.delete(NEW_METRICS)

@@ -3,8 +3,9 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Literal, TypeVar
+from urllib.parse import urlencode, urlsplit
 
-from pydantic import TypeAdapter
+from pydantic import SecretStr, TypeAdapter
 
 from ..domain.health import SETUP_PATH, HealthRow
 from ..domain.settings import Settings
@@ -16,7 +17,8 @@ from ..store.encrypted import EncryptedValues, Unreadable
 from ..telemetry.prometheus import PrometheusAt, PrometheusSource
 from ..telemetry.topology_file import Statements
 
-Part = Literal["metrics", "notifications", "services", "routes"]
+Part = Literal["metrics", "notifications", "services", "routes", "ai"]
+Provider = Literal["aws", "anthropic", "openai"]
 T = TypeVar("T")
 
 _UNREADABLE: dict[Part, str] = {
@@ -24,6 +26,7 @@ _UNREADABLE: dict[Part, str] = {
     "notifications": "The saved notification channels cannot be decrypted, so they are not notified. Add them again.",
     "services": "The saved corrections to the services cannot be decrypted, so they are not used. Enter them again.",
     "routes": UNREADABLE,
+    "ai": "The saved language model cannot be decrypted, so it is not used. Connect it again.",
 }
 
 
@@ -58,11 +61,49 @@ class SavedChannel:
 
 
 @dataclass(frozen=True, slots=True)
+class SavedModel:
+    """A saved language model: an endpoint with its key, or a region of Amazon Bedrock.
+
+    Attributes:
+        url, query: The endpoint's base URL, and its query parameters, which may contain a secret.
+        id: Differs each time that a model is saved, so that every worker connects again.
+    """
+
+    provider: Provider
+    url: str = ""
+    model: str = ""
+    key: str = field(default="", repr=False)
+    query: dict[str, str] = field(default_factory=dict, repr=False)
+    region: str = ""
+    id: str = ""
+
+    @property
+    def name(self) -> str:
+        """The model and its place, without secrets."""
+        if self.provider == "aws":
+            return f"Amazon Bedrock in {self.region or 'the default region'}"
+        return f"{self.model or 'the model'} at {urlsplit(self.url).netloc}"
+
+    def applied_to(self, settings: Settings) -> Settings:
+        """Return the settings with this model. The key in IC_AI_API_KEY is never used for it."""
+        return settings.with_saved(
+            {
+                "ai": self.provider,
+                "ai_base_url": f"{self.url}?{urlencode(self.query)}" if self.query else self.url,
+                "ai_model": self.model,
+                "ai_api_key": SecretStr(self.key) if self.key else None,
+                "ai_region": settings.ai_region or self.region,
+            }
+        )
+
+
+@dataclass(frozen=True, slots=True)
 class Saved:
     """The saved settings that are in effect, and the settings that are stored but cannot be read.
 
     Attributes:
         routes: The saved on-call routes. Only `load_saved_with_routes` reads them.
+        text_in_messages: Whether messages may contain the model's own text, or None if no answer is in effect.
     """
 
     prometheus: SavedPrometheus | None = None
@@ -70,6 +111,12 @@ class Saved:
     unreadable: tuple[Part, ...] = ()
     services: Statements = field(default_factory=Statements)
     routes: RoutingFile | None = field(default=None, repr=False)
+    model: SavedModel | None = None
+    text_in_messages: bool | None = None
+
+    def with_model(self, settings: Settings) -> Settings:
+        """Return the settings with the saved model, if there is one."""
+        return self.model.applied_to(settings) if self.model else settings
 
     def problems(self) -> tuple[HealthRow, ...]:
         """A health row for each saved setting that cannot be read."""
@@ -84,6 +131,8 @@ def problem_row(part: Part, detail: str) -> HealthRow:
 NOTHING_SAVED = Saved()
 _PROMETHEUS = TypeAdapter(SavedPrometheus)
 _CHANNELS = TypeAdapter(tuple[SavedChannel, ...])
+_MODEL = TypeAdapter(SavedModel)
+_TEXT_IN_MESSAGES = "saved/model text in messages"
 
 
 async def load_saved(database: Database, settings: Settings) -> Saved:
@@ -109,7 +158,7 @@ class SavedValues:
     """Reads and writes the saved settings in one transaction. A URL and its credentials are encrypted as one value."""
 
     def __init__(self, database: Database, unit: Unit) -> None:
-        self._values = EncryptedValues(database, unit)
+        self._values, self._plain = EncryptedValues(database, unit), unit.values
 
     async def read(self, settings: Settings) -> Saved:
         """Return the saved settings, except those that environment variables override."""
@@ -125,7 +174,24 @@ class SavedValues:
         prometheus = None if settings.prometheus_url else await part("metrics", _PROMETHEUS.validate_json)
         channels = None if settings.notify_urls else await part("notifications", _CHANNELS.validate_json)
         services = await part("services", Statements.model_validate_json)
-        return Saved(prometheus, channels or (), tuple(unreadable), services or Statements())
+        model = None if settings.is_given("ai") else await part("ai", _MODEL.validate_json)
+        text = None if settings.is_given("ai_text_in_messages") else await self._plain.get(_TEXT_IN_MESSAGES)
+        return Saved(
+            prometheus,
+            channels or (),
+            tuple(unreadable),
+            services or Statements(),
+            model=model,
+            text_in_messages=None if text is None else text.get("is_allowed") is True,
+        )
+
+    async def put_model(self, model: SavedModel | None) -> None:
+        """Replace or remove the language model."""
+        await self._values.put("saved/ai", _MODEL.dump_json(model) if model else None)
+
+    async def put_text_in_messages(self, is_allowed: bool) -> None:
+        """Store whether messages may contain the model's own text."""
+        await self._plain.put(_TEXT_IN_MESSAGES, {"is_allowed": is_allowed})
 
     async def put_prometheus(self, prometheus: SavedPrometheus | None) -> None:
         """Replace or remove the Prometheus connection."""

@@ -32,10 +32,12 @@ from .checks import (
 )
 from .coverage import LatestCoverage
 from .live import LiveConnections
+from .live_model import LiveModel
+from .model_entry import ModelForm
+from .trials import policy_decisions, send_test_alert
 
 if TYPE_CHECKING:
-    from ..reasoning.endpoints.provider import EndpointProvider
-from .trials import policy_decisions, send_test_alert
+    from .model_check import ModelCheck, Report
 
 CHECK_SECONDS = 15.0
 """How often Prometheus is queried while the Setup page is open."""
@@ -48,7 +50,7 @@ class Setup:
 
     Attributes:
         connect: Creates new telemetry sources with empty caches.
-        model: The model at IC_AI_BASE_URL, or None if Bedrock or no model is used.
+        model: The language model that is in use, if any.
     """
 
     changes: Changes
@@ -58,7 +60,7 @@ class Setup:
     manual: ManualControl
     notifications: Notifications
     catalogue: Catalogue
-    model: "EndpointProvider | None" = None
+    model: LiveModel
     latest: LatestCoverage = field(default_factory=LatestCoverage)
     _checks: TtlCache[PrometheusSource, SourceState] = field(default_factory=lambda: TtlCache(CHECK_SECONDS, most=1))
 
@@ -111,13 +113,30 @@ class Setup:
         """Return the actions for a service, grouped by the decision that the policy would make."""
         return await policy_decisions(self.connections.environment, self.catalogue, service)
 
-    async def test_ai(self) -> tuple[HealthRow, ...]:
-        """Test the configured model as `doctor` does, or each enabled AWS AI service as `doctor --aws` does."""
-        if self.model is not None:
-            from ..reasoning.endpoints.check import check_endpoint  # It imports boto3, which slows the start.
+    async def connect_model(self, by: str, form: ModelForm, text_in_messages: bool | None, report: "Report") -> str:
+        """Test a language model, save it and use it. Return the result of the test."""
+        checked = await self.changes.connect_model(by, form, text_in_messages, report)
+        await self.connections.reload()
+        self._note_test(has_answered=True)
+        return checked.detail if checked else ""
 
-            return ((await check_endpoint(self.model)).updated({"name": self.model.endpoint.service}),)
-        found = await check_ai_services(self.settings)
+    async def test_model(self, report: "Report") -> "ModelCheck":
+        """Have the connected model investigate a recorded incident. Raises ValueError if no model is connected."""
+        from .model_check import check_model  # The clients of models load slowly.
+
+        if self.model.services is None:
+            raise ValueError("No language model is connected.")
+        checked = await check_model(self.changes.database, self.model.settings, report)
+        self._note_test(has_answered=checked.state != "down")
+        return checked
+
+    def _note_test(self, *, has_answered: bool) -> None:
+        if (services := self.model.services) is not None and services.endpoint is not None:
+            services.endpoint.has_answered = has_answered
+
+    async def test_aws_ai_services(self) -> tuple[HealthRow, ...]:
+        """Test each enabled AWS AI service, as `doctor --aws` does."""
+        found = await check_ai_services(self.model.settings)
         rows = [HealthRow(name="Credentials", state="down", detail=as_sentence(found.trouble))] if found.trouble else []
         for each in (each for each in found.checks if each.state != "off"):
             detail = " ".join(as_sentence(part) for part in (each.detail, each.remedy) if part)

@@ -6,10 +6,12 @@ from dataclasses import dataclass, field, replace
 from decimal import Decimal
 from functools import cache
 from pathlib import Path
+from typing import Self
 
 from ..aws import Aws
 from ..aws import Limits as Patience
 from ..domain.reasoning import Asked, Passage
+from ..domain.settings import Settings
 from ..store import Database
 from .chat import MeteredChat
 from .converse import Converse, Guardrail
@@ -17,7 +19,7 @@ from .costs.budget import Budget, Limits
 from .costs.prices import load_prices
 from .costs.usage_ledger import UsageLedger
 from .embedding import Embedding
-from .endpoints.endpoint import Endpoint
+from .endpoints.endpoint import Endpoint, endpoint_of
 from .endpoints.provider import EndpointProvider
 from .guarding import Guarding
 from .investigation.conversation import load_strands
@@ -69,6 +71,28 @@ class AiSettings:
     investigation_seconds: float = MOST_SECONDS
     endpoint: Endpoint | None = None
     day_tokens: int | None = None
+
+    @classmethod
+    def of(cls, settings: Settings) -> Self:
+        """Return the configuration in the settings. Raises BadSettings if it is incomplete or invalid."""
+        memory, agent, alias = settings.agentcore_memory_id, settings.diagnosis_agent_id, settings.diagnosis_agent_alias
+        return cls(
+            endpoint=endpoint_of(settings),
+            day_tokens=settings.ai_budget_day_tokens,
+            region=settings.ai_region,
+            guardrail=settings.ai_guardrail,
+            models=settings.model_ids,
+            incident_usd=settings.ai_budget_incident_usd,
+            day_usd=settings.ai_budget_day_usd,
+            knowledge_base=settings.knowledge_base_id,
+            q_business=settings.q_business_app_id,
+            agent_core=AgentCore(memory, settings.agentcore_namespace) if memory else None,
+            agent=BedrockAgent(agent, alias) if agent and alias else None,
+            runbooks=settings.runbooks_dir,
+            team=TeamKnowledge.of(settings),
+            investigation_tokens=settings.ai_investigation_tokens,
+            investigation_seconds=settings.ai_investigation_seconds,
+        )
 
 
 class AiServices:
@@ -123,6 +147,10 @@ class AiServices:
     def problems(self) -> tuple[str, ...]:
         """Return the failure reason for each failing service."""
         return self._reasoner.problems()
+
+    def disconnect(self) -> None:
+        """Send nothing more, also for the investigations and questions that are under way."""
+        self._reasoner.disconnect()
 
     def close(self) -> None:
         if self._aws is not None:

@@ -2,15 +2,17 @@
 
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
-from typing import Literal
+from typing import Literal, Self
 
 from pydantic import Field
 
-from ..aws import Aws, AwsError, AwsResponse, Camel, Denied
+from ..aws import Aws, AwsError, AwsResponse, Camel, Denied, Limits
 from ..domain.base import Value
+from ..domain.settings import Settings
 from ..domain.texts.wording import counted
-from .models import Model
+from .models import Model, load_models
 from .permissions import SEEING, profile_and_model
+from .services import load_services
 
 Standing = Literal["ok", "degraded", "down"]
 _SET_ID = 'set IC_MODEL_IDS=\'{"NAME": "ID"}\', with its name in models.toml'
@@ -98,6 +100,13 @@ class EndOfLifeCheck:
         self._models = models
         self._ids = ids
         self.state = CatalogueState(state="off", detail="not checked yet")
+
+    @classmethod
+    def of(cls, settings: Settings) -> Self:
+        """Create the check for the Bedrock models in the settings. Raises ModelsError if IC_MODEL_IDS is invalid."""
+        models = load_models().with_ids(settings.model_ids).models.values()
+        own = tuple(service.model for service in load_services() if service.model)
+        return cls(Aws(settings.ai_region or None, Limits(reads=2)), tuple(models), own)
 
     async def look(self) -> None:
         """Run the check, and store its result or its error in `state`."""

@@ -125,6 +125,11 @@ class Reasoner:
         self._latencies = latencies
         self._breaker = breaker
         self._breakers: dict[str, Breaker] = {}
+        self._is_disconnected = False
+
+    def disconnect(self) -> None:
+        """Make no more calls. Each later question gets the local fallback."""
+        self._is_disconnected = True
 
     def resting(self) -> tuple[str, ...]:
         """Return the services and models whose most recent call failed."""
@@ -172,6 +177,8 @@ class Reasoner:
         return Answered(value, LOCAL, (*used, usage))
 
     async def _try(self, question: _Question, candidate: Candidate[T], used: list[Usage]) -> "_Succeeded[T] | _Failed":
+        if self._is_disconnected:
+            return _Failed("An admin has disconnected or replaced this model.")
         kept = candidate.kept()
         if kept is not None:
             return await self._call(question, candidate, used, kept)

@@ -9,11 +9,12 @@ from typing import Literal
 from pydantic import ValidationError
 
 from ..aws import Aws, AwsError, Denied, NoCredentials, Throttled
+from ..aws.bedrock_refusals import bedrock_remedy
 from ..domain.base import Value, utc_now
 from ..domain.permission import Statement, Where
 from ..domain.usage import AiService, Cost
 from .costs.prices import Prices
-from .model_catalogue import REPLACE, ModelCatalogue, ModelStanding, look
+from .model_catalogue import ModelCatalogue, ModelStanding, look
 from .models import Models
 from .permissions import SEEING, statement_for
 from .probes import Probe, Probes
@@ -163,6 +164,7 @@ class _Asking:
 
     def _failed(self, probe: Probe, error: AwsError, standing: ModelStanding) -> Check:
         step = next((step for word, step in _STEPS.items() if word in str(error)), standing.remedy)
+        step = bedrock_remedy(error.call, str(error)) or step
         statement: Statement | None = None
         if isinstance(error, Denied) and not step:
             whole = statement_for(probe.service, probe.call, self.services, self.settings, self.shipped, self.where)
@@ -180,11 +182,6 @@ class _Asking:
 
 
 _STEPS: Mapping[str, str] = {
-    "use case details": "Bedrock console, Model catalog, a model of Anthropic's: submit the use case form",
-    "access to the model": "Bedrock console, Model catalog: open the model and ask for access to it",
-    "INVALID_PAYMENT": "AWS Marketplace, Manage subscriptions: add a payment method to the account",
-    "end of its life": REPLACE,
-    "on-demand throughput": "set an inference profile for this model in IC_MODEL_IDS",
     "sign in": "Q Business console: use an application whose identity type is ANONYMOUS",
     "userId": "Q Business console: use an application whose identity type is ANONYMOUS",
     "no longer open to new customers": "it is closed to new customers; see docs/integrations/aws-ai-services.md",

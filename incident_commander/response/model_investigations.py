@@ -150,18 +150,18 @@ class ModelQueue:
         self._investigations, self._case_at, self._environments = investigations, case_at, environments
         self._database = investigations.database
 
-    async def run(self) -> None:
-        """Investigate the incidents that are due, until cancelled."""
+    async def run(self, is_connected: Callable[[], bool]) -> None:
+        """Investigate the incidents that are due, until cancelled or until the model is no longer connected."""
         changed: set[IncidentId] = set()
         seen: dict[IncidentId, int] = {}
         unsubscribe = self._database.subscribe(changed.update)
         try:
             async with self._database.read() as unit:
                 changed.update(await unit.backlog.unfinished())
-            while True:
-                await asyncio.sleep(LOOK_SECONDS)
+            while is_connected():
                 if changed:
                     await self._take_next(changed, seen)
+                await asyncio.sleep(LOOK_SECONDS)
         finally:
             unsubscribe()
 

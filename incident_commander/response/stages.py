@@ -1,7 +1,7 @@
 """The ten stages of the response to an incident. Each reads the incident's record and telemetry and appends events."""
 
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from typing import Literal
 
@@ -42,7 +42,7 @@ from .last_check import conditions_of, note_check, note_investigation
 from .learning.examples import keep_rows
 from .learning.service import Learning
 from .memory import recall, remembered_of
-from .model_investigations import ModelInvestigations
+from .models_in_use import ModelsInUse
 from .observe import NO_TELEMETRY, has_telemetry, observe, wave_began
 from .people.hints import with_hints
 from .people.orders import order_refusal
@@ -68,13 +68,12 @@ class Stages:
     Attributes:
         expire: Marks alerts as expired if they were not sent again in time.
         approval_wait: How long a person has to answer an approval request, in wall-clock time.
-        advisor: Queries the AI services. If None, they are not used.
+        models: The services of the connected language model.
         same_cause: Merges incidents that have the same cause. If None, incidents are not merged.
         assess: Records what a real incident cost. If None, costs are not recorded.
         configuration: A digest of the policy and of the resources that actions can change. A change to it triggers new
             investigations.
         learning: Provides the weights for diagnosing real incidents. If None, the default weights are used.
-        model_investigations: Runs investigations by a language model. It is None if no model is configured.
         read_elsewhere: Has another worker read and diagnose an incident, if the incident holds a slot of that worker.
     """
 
@@ -91,13 +90,17 @@ class Stages:
     notifier: Notifier
     expire: Callable[[], Awaitable[None]]
     approval_wait: timedelta
-    advisor: AiAdvisor | None = None
+    models: ModelsInUse = field(default_factory=ModelsInUse)
     same_cause: SameCause | None = None
     assess: Callable[[IncidentRecord], Awaitable[None]] | None = None
     configuration: str = ""
     learning: Learning | None = None
-    model_investigations: ModelInvestigations | None = None
     read_elsewhere: Read = no_reading
+
+    @property
+    def advisor(self) -> AiAdvisor | None:
+        """Queries the AWS AI services. If it is None, they are not used."""
+        return self.models.advisor
 
     async def detect(self, context: StageContext) -> Next:
         """Find the abnormal metrics, when they became abnormal, and whether they still are.
@@ -409,7 +412,7 @@ class Stages:
 
         This is for incidents that are investigated only once, which would otherwise end before the model had finished.
         """
-        models = self.model_investigations
+        models = self.models.investigations
         if models is None or not models.covers(context.incident):
             return
         if (found.verdict != "confirmed" or models.even_if_confirmed) and not context.record.latest("model.finished"):

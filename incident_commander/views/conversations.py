@@ -76,10 +76,13 @@ class _Conversation(Value):
 
 
 class Conversations:
-    """Answers questions from stored data, and also with a language model if `model` is set."""
+    """Answers questions from stored data, and also with a language model if `model` is set.
+
+    `model` is replaced when an admin connects or disconnects a model.
+    """
 
     def __init__(self, database: Database, model: "ModelAnswers | None") -> None:
-        self._database, self._model = database, model
+        self._database, self.model = database, model
         self._answering: set[str] = set()
 
     async def history(self, incident: str, asker: Asker) -> tuple[Exchange, ...]:
@@ -101,7 +104,7 @@ class Conversations:
             return
         question = _plain(question)
         asked = Exchange(id=secrets.token_hex(8), question=question, stored=search(question, data))
-        name, model = asker.conversation(data.name), self._model
+        name, model = asker.conversation(data.name), self.model
         is_for_model = (
             model is not None and asker.may_spend_on(data.record.incident) and model.covers(data.record.incident)
         )

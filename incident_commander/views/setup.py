@@ -1,5 +1,6 @@
 """The checklist of the Setup page: the status of each step, and where each setting is configured."""
 
+import asyncio
 from collections.abc import Sequence
 from typing import Literal
 
@@ -15,6 +16,7 @@ from ..onboarding.origins import origin_of
 from ..paging.health import NAME as NOTIFICATIONS
 from .on_call.overview import service_of
 from .operations import Operations
+from .setup_model import ModelView, model_view
 
 State = Literal["todo", "done", "problem"]
 REQUIRED = ("alerts", "metrics", "notifications")
@@ -78,6 +80,7 @@ class SetupView(Value):
     infrastructure: Step = Step()
     actions: Step = Step()
     ai: Step = Step()
+    model: ModelView = ModelView()
     done: int = 0
     next_step: str = ""
     channels: tuple[ChannelRow, ...] = ()
@@ -110,6 +113,8 @@ async def setup_view(operations: Operations) -> SetupView:
     for name, fields in _READ_ONLY.items():
         configured = tuple(_configured(settings, each) for each in fields if getattr(settings, each))
         steps[name] = steps[name].updated({"configured": configured})
+    given = tuple(_configured(settings, name) for name in ("ai", "ai_text_in_messages") if settings.is_given(name))
+    steps["ai"] = steps["ai"].updated({"configured": given})
     unfinished = [name for name in REQUIRED if steps[name].state != "done"]
     unfinished += (name for name, step in steps.items() if step.state == "problem")
     prometheus = saved.prometheus
@@ -117,6 +122,7 @@ async def setup_view(operations: Operations) -> SetupView:
     return SetupView().updated(
         {
             **steps,
+            "model": await asyncio.to_thread(model_view, setup),
             "done": sum(steps[name].state == "done" for name in REQUIRED),
             "next_step": next(iter(unfinished), ""),
             "channels": _channels(operations),
@@ -203,19 +209,27 @@ def _actions(operations: Operations) -> Step:
 
 
 def _ai(operations: Operations) -> Step:
-    if operations.setup.settings.ai == "off":
-        return Step(status="No language model is configured. All analysis runs locally.")
-    if failing := operations.paused_ai_services():
-        return Step(state="problem", status=f"The last call failed for: {', '.join(failing)}.")
-    if (model := operations.setup.model) is not None:
-        who = f"{model.endpoint.model} at {model.endpoint.host}"
-        if not model.has_answered:
-            return Step(
-                status=f"{who} is configured, but has not responded since the server started or since the last test."
-            )
-        return Step(state="done", status=f"{who} investigates incidents and answers questions.")
-    on = sum(each.on for each in operations.ai_services)
-    return Step(state="done", status=f"{on} of {len(operations.ai_services)} AWS AI services are switched on.")
+    model = operations.setup.model
+    if model.problem is not None:
+        return Step(state="problem", status=model.problem.detail)
+    if (services := model.services) is None:
+        return Step(status="No language model is connected. All analysis runs locally.")
+    if failing := services.resting():
+        rows = tuple(
+            HealthRow(name=name, state="down", detail=text.as_sentence(problem))
+            for name, problem in zip(failing, services.problems(), strict=True)
+        )
+        return Step(state="problem", status=f"The last call failed for: {', '.join(failing)}.", rows=rows)
+    if (provider := services.endpoint) is None:
+        on = sum(each.on for each in operations.ai_services)
+        switched_on = f"{on} of {len(operations.ai_services)} AWS AI services are switched on."
+        return Step(state="done", status=f"Claude on Amazon Bedrock investigates incidents. {switched_on}")
+    who = f"{provider.endpoint.model} at {provider.endpoint.host}"
+    if model.saved is None and not provider.has_answered:
+        return Step(
+            status=f"{who} is configured, but has not responded since the server started or since the last test."
+        )
+    return Step(state="done", status=f"{who} investigates incidents and answers questions.")
 
 
 def _configured(settings: Settings, name: str) -> Configured:

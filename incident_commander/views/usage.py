@@ -82,7 +82,7 @@ class UsageReports:
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
     ) -> None:
         self._database = database
-        self._limits = limits
+        self.limits = limits
         self._models = models
         self._prices = prices
         self._now = now
@@ -98,7 +98,7 @@ class UsageReports:
             spent = await unit.usage.spent(since=midnight(self._now()))
         return UsageReport(
             figures=await self._counted(),
-            day=_state(self._limits.day_usd, spent, "IC_AI_BUDGET_DAY_USD"),
+            day=_state(self.limits.day_usd, spent, "IC_AI_BUDGET_DAY_USD"),
             day_tokens=await self._token_budget(),
         )
 
@@ -112,16 +112,16 @@ class UsageReports:
             await unit.incidents.get(incident_id)
             calls = await unit.usage.of(incident_id)
             spent = await unit.usage.spent(incident_id=incident_id)
-        budget = _state(self._limits.incident_usd, spent, "IC_AI_BUDGET_INCIDENT_USD")
+        budget = _state(self.limits.incident_usd, spent, "IC_AI_BUDGET_INCIDENT_USD")
         return IncidentUsage(incident_id=incident_id, budget=budget, calls=calls)
 
     async def _token_budget(self) -> TokenBudget | None:
-        if self._limits.day_tokens is None:
+        if self.limits.day_tokens is None:
             return None
         state = (self._newest, midnight(self._now()))
         if self._tokens is None or self._tokens[0] != state:
             self._tokens = (state, await UsageLedger(self._database).unpriced_tokens(state[1]))
-        return TokenBudget(limit=self._limits.day_tokens, used=self._tokens[1])
+        return TokenBudget(limit=self.limits.day_tokens, used=self._tokens[1])
 
     async def _counted(self) -> UsageFigures:
         async with self._reading:

@@ -9,6 +9,8 @@ from playwright.sync_api import expect
 from tests.e2e.conftest import Server, Viewer
 from tests.loopback.monitoring import Rule, alertmanager, prometheus
 from tests.loopback.receiver import receiving
+from tests.reasoning.model_server import model_server
+from tests.reasoning.scripted import reading_the_changes
 from tests.running import wait_until
 
 pytestmark = pytest.mark.e2e
@@ -27,6 +29,27 @@ def fresh(browser, tmp_path):
     finally:
         viewer.close()
         server.stop()
+
+
+def connect_a_model(page):
+    step = page.locator("#ai")
+    form = step.locator("[data-provider=openai]")
+    open_step(page, "ai")
+    expect(step).to_contain_text("Nothing is sent until an admin connects a model.")
+    with model_server(reading_the_changes()) as model:
+        form.locator("summary").click()
+        form.get_by_label("API URL").fill(model.url)
+        form.get_by_label("Model", exact=True).fill("scripted")
+        form.get_by_label("API key").fill("s3cret-key")
+        form.get_by_label("May notifications").select_option("yes")
+        form.get_by_role("button", name="Test and save").click()
+        expect(step).to_contain_text("The model is saved. scripted got it right", timeout=90_000)
+    expect(step.get_by_role("log")).to_contain_text("It called read_changes")
+    expect(form.get_by_label("API key")).to_be_empty()
+    assert "s3cret-key" not in page.content()
+    step.get_by_role("button", name="Disconnect").click()
+    page.get_by_role("dialog").get_by_role("button", name="Disconnect").click()
+    expect(step).to_contain_text("No language model is connected.")
 
 
 def open_step(page, name):
@@ -66,6 +89,8 @@ def test_a_newcomer_gets_a_first_real_notification(fresh, axe, tmp_path):
     alerts.get_by_role("button", name="Send a test alert").click()
     expect(alerts.get_by_role("link", name="View the incident")).to_be_visible()
     expect(alerts).to_contain_text("No alert has arrived")
+
+    connect_a_model(page)
 
     with receiving() as receiver:
         open_step(page, "notifications")

@@ -1,10 +1,13 @@
 """An installation with a model outside AWS: what doctor, the Setup page, the health and the usage say about it."""
 
+from unittest.mock import AsyncMock
+
 from incident_commander.cli.checks.ai import ai_rows
 from incident_commander.cli.iam import print_policy
 from incident_commander.domain.reasoning import Asked
 from incident_commander.domain.settings import Settings
 from incident_commander.reasoning.chat import ANSWER, ToolUse
+from incident_commander.reasoning.costs.usage_ledger import UsageLedger
 from incident_commander.views.ai import AiState, ai_view
 from incident_commander.views.dashboard.tiles import AiWork, ai_tiles
 from incident_commander.views.setup import setup_view
@@ -12,6 +15,7 @@ from incident_commander.views.setup import setup_view
 from ..access.team import team_in
 from ..reasoning.endpoints import turn
 from ..reasoning.model_server import HttpError, model_server
+from ..reasoning.scripted import reading_the_changes
 
 READY = ToolUse(name=ANSWER, input={"ready": True})
 KEY = "own-key-123456"
@@ -26,24 +30,26 @@ async def test_the_model_is_untested_until_it_answers_and_never_appears_as_aws(t
 
     with model_server(lambda sent: READY) as server:
         async with team_in(tmp_path, **server.settings, ai_api_key=KEY) as team:
-            operations = team.commander.operations
+            operations, database = team.commander.operations, team.commander.database
             assert ((await health()).result, (await setup_view(operations)).ai.state) == ("untested", "todo")
-            assert [row.result for row in await operations.setup.test_ai()] == ["ok"]
+            server.script = reading_the_changes()
+            assert (await operations.setup.test_model(AsyncMock())).state == "ok"
+            tested = sum(each.input_tokens + each.output_tokens for each in await UsageLedger(database).latest(10))
             assert ((await health()).result, (await setup_view(operations)).ai.state) == ("ok", "done")
 
-            (call,) = (await turn(team.commander.ai_services)).used
+            (call,) = (await turn(team.commander.model.services)).used
             usage, reported = await operations.usage.report(), (await team.operator.get("/api/usage")).json()
             tile = ai_tiles(AiWork(operations.ai_services, (), usage, (), (), ()))[-1]
             page = ai_view(AiState(operations.ai_services, (), usage))
 
             server.script = refusing
-            await turn(team.commander.ai_services)
+            await turn(team.commander.model.services)
             failing = await health()
 
-    tokens = call.input_tokens + call.output_tokens
+    tokens = tested + call.input_tokens + call.output_tokens
     assert reported["day_tokens"] == {"limit": 2_000_000, "used": tokens}
     assert [row["service"] for row in reported["figures"]["worlds"][0]["calls"]] == ["OpenAI-compatible"]
-    assert (tile.name, tile.source, tile.value) == ("model", "Endpoint", f"{tokens} tokens today")
+    assert (tile.name, tile.source, tile.value) == ("model", "Endpoint", f"{tokens:,} tokens today")
     assert [row.name for row in page.services if row.state == "ok"] == ["OpenAI-compatible"]
     assert ([row.model for row in page.worlds[0].models], page.models_how) == (["scripted"], "")
     assert (failing.state, "Check IC_AI_API_KEY." in failing.detail, KEY in failing.detail) == ("degraded", True, False)
@@ -54,10 +60,10 @@ async def test_runbooks_are_searched_locally_even_if_aws_services_are_set(tmp_pa
     aws = {"knowledge_base_id": "ABCDEFGHIJ", "ai_guardrail": "abc:1"}
     with model_server(lambda sent: READY) as server:
         async with team_in(tmp_path / "data", **server.settings, **aws, runbooks_dir=tmp_path) as team:
-            services = team.commander.ai_services
+            services = team.commander.model.services
             found = await services.retriever.retrieve(Asked("diagnosis"), "full disk snapshots", 1)
             checked = await services.guard.check(Asked("diagnosis"), "The disk is full.", "input")
-            assert team.commander.end_of_life is None
+            assert team.commander.model.end_of_life is None
     assert "old snapshots" in found.value[0].text
     assert [each.service for each in (*found.used, *checked.used)] == [None, None]
 

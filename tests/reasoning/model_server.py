@@ -1,6 +1,7 @@
 """Serves a scripted model on 127.0.0.1, with OpenAI's Chat Completions API and Anthropic's Messages API."""
 
 import json
+import platform
 import re
 import threading
 from collections.abc import Callable, Iterator
@@ -16,6 +17,9 @@ from .scripted import Script, Sent
 MODEL = "scripted"
 PIECE = 12
 """The characters in one chunk of a stream."""
+
+# The vendors' clients run `uname` at their first request unless its result is cached, and quick tests start no process.
+platform.platform()
 
 
 class HttpError(Exception):

@@ -56,6 +56,16 @@ def citing(words: str, kind: str = "unknown") -> Script:
     return script
 
 
+def reading_the_changes(kind: str = "bad_deploy") -> Script:
+    """Calls `read_changes`, and blames the component of the first change."""
+
+    def script(sent: Sent) -> ToolUse:
+        found = re.findall(r"^\S+: .* deploy \w+: .*$", sent.text, re.MULTILINE)
+        return answer("cause", found[0], kind=kind) if found else ToolUse(name="read_changes", input={})
+
+    return script
+
+
 def inventing(sent: Sent) -> ToolUse:
     """Blames the first component, with a log line that does not exist."""
     component = re.split("[: ]", sent.lines("components")[0])[0]

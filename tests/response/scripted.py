@@ -41,6 +41,7 @@ from incident_commander.paging.channels import AppriseNotifier
 from incident_commander.response.ai_advisor import AiAdvisor
 from incident_commander.response.faults import Faults
 from incident_commander.response.memory import LocalMemory
+from incident_commander.response.models_in_use import ModelsInUse
 from incident_commander.response.quarantine import Quarantine
 from incident_commander.response.stage_context import Next, StageContext, load_record, open_context
 from incident_commander.response.stages import Stages
@@ -257,7 +258,7 @@ class ScriptedIncident:
             notifier=self.notifier,
             expire=nothing,
             approval_wait=timedelta(minutes=30),
-            advisor=self.advisor,
+            models=ModelsInUse(self.advisor),
         )
 
 

@@ -5,6 +5,7 @@ import threading
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import numpy as np
@@ -14,6 +15,7 @@ from incident_commander.domain.model_investigation import INTERRUPTED
 from incident_commander.domain.reasoning import Answered, Asked, Guarded
 from incident_commander.domain.settings import Settings
 from incident_commander.domain.telemetry import AlertSignal, LogRecord, MetricSeries
+from incident_commander.onboarding.model_entry import ModelForm
 from incident_commander.reasoning.chat import ToolUse
 from incident_commander.reasoning.reasoner import LOCAL
 from incident_commander.response.model_follow_up import MOST_UNREQUESTED, is_wanted
@@ -25,7 +27,7 @@ from incident_commander.telemetry.unconfigured import WallClock, live_environmen
 from ..agents.shop import BROKE, CHECKOUT, Shop, deploy
 from ..loopback.receiver import receiving
 from ..loopback.test_real_service import SECRET, runbook
-from ..reasoning.model_server import hanging, model_server
+from ..reasoning.model_server import HttpError, hanging, model_server
 from ..reasoning.scripted import citing, looping
 from ..running import wait_until
 from ..store.databases import sqlite_home
@@ -167,6 +169,27 @@ async def test_no_more_is_asked_once_the_incident_has_ended(tmp_path):
             closed.set()
             (done,) = (await investigated(serving, incident)).model_investigations
     assert (len(model.sent), done.ended) == (1, "The incident ended before the model had finished.")
+
+
+async def test_an_open_incident_is_investigated_by_each_model_that_is_connected_until_one_answers(tmp_path):
+    def refusing(sent):
+        raise HttpError(401, "The key has expired.")
+
+    async def connect():
+        form = ModelForm("openai", model.url, "scripted")
+        await serving.operations.setup.changes.connect_model("Ada", form, None, None)
+
+    with model_server(refusing) as model:
+        async with serving_with(SimpleNamespace(settings={}), Mill(), tmp_path) as serving:
+            (incident,) = await post(serving, ALERT)
+            await handed_over(serving, incident, 1)
+            await connect()
+            await investigated(serving, incident)
+            model.script = citing(WEDGED)
+            await connect()
+            refused, answered = (await investigated(serving, incident, 2)).model_investigations
+    assert "Set the key in Setup." in refused.ended
+    assert [each.service for each in answered.suggestions] == ["orders"]
 
 
 @pytest.mark.parametrize("blocked", [True, False])

@@ -1,11 +1,24 @@
-"""Checks the AI models for `doctor`. A model endpoint is sent one short request. Only `doctor --aws` calls AWS."""
+"""Checks the AI models for `doctor`.
+
+A model endpoint is sent one short request. Only `doctor --aws` and `doctor --test-model` call AWS.
+"""
 
 import asyncio
+import contextlib
+import tempfile
+from collections.abc import AsyncIterator
+from pathlib import Path
 
-from ...domain.health import HealthRow
+import typer
+
+from ...domain.health import SETUP_PATH, HealthRow
 from ...domain.settings import BadSettings, Settings
+from ...operating.saved_settings import existing_database, with_saved_model
+from ...reasoning.endpoints.endpoint import missing_package
 from ...reasoning.services import configured
+from ...store import Database, migrate
 
+_SETUP_STEP = f"{SETUP_PATH}#ai"
 _HOW_TO_TEST = "test it with `doctor --aws`"
 
 
@@ -22,6 +35,48 @@ def ai_rows(settings: Settings) -> tuple[HealthRow, ...]:
         for each in configured(settings.model_dump())
     )
     return (_models(settings), *services)
+
+
+def model_test_row(settings: Settings) -> HealthRow:
+    """Have the model investigate a recorded incident, print the progress, and return the result."""
+    from ...onboarding.model_check import check_model
+    from ...reasoning.models import ModelsError
+
+    settings = with_saved_model(settings)
+    if settings.ai == "off":
+        return HealthRow(name="models", state="down", detail="No language model is connected.", link=_SETUP_STEP)
+    if problem := missing_package(settings.ai):
+        return HealthRow(name="models", state="down", detail=problem)
+
+    async def report(progress: str) -> None:
+        typer.echo(progress, err=True)
+
+    async def check() -> HealthRow:
+        async with _usage_database(settings) as database:
+            return (await check_model(database, settings, report)).row
+
+    try:
+        return asyncio.run(check())
+    except (BadSettings, ModelsError) as error:
+        return HealthRow(name="models", state="down", detail=str(error))
+
+
+@contextlib.asynccontextmanager
+async def _usage_database(settings: Settings) -> AsyncIterator[Database]:
+    """Open the installation's database, which has the day's spending, or a temporary one if there is none."""
+    async with existing_database(settings) as database:
+        if database is not None:
+            yield database
+            return
+    with tempfile.TemporaryDirectory(prefix="incident-commander-model-") as folder:
+        url = f"sqlite:///{Path(folder) / 'usage.db'}"
+        await asyncio.to_thread(migrate, url)
+        database = Database(url, Path(folder) / "ledger.key")
+        await database.open()
+        try:
+            yield database
+        finally:
+            await database.close()
 
 
 def _endpoint_rows(settings: Settings) -> tuple[HealthRow, ...]:
@@ -45,7 +100,8 @@ def _models(settings: Settings) -> HealthRow:
         return HealthRow(
             name="models",
             state="off",
-            detail="only local analysis is used; set IC_AI=aws, openai or anthropic to use models too",
+            detail="only local analysis is used; set IC_AI=aws, openai or anthropic, or connect a model in Setup",
+            link=_SETUP_STEP,
         )
     from ...reasoning.models import ModelsError, load_models
 

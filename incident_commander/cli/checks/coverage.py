@@ -10,10 +10,10 @@ from ...domain.settings import Settings
 from ...domain.telemetry import Gap
 from ...onboarding.coverage import Coverage, read_coverage
 from ...onboarding.saved import Saved
+from ...operating.saved_settings import saved_settings
 from ...telemetry.prometheus import PrometheusSource
 from ...telemetry.unconfigured import NoTelemetry
 from ...views.coverage import coverage_text
-from ..installed import saved_settings
 
 
 def print_coverage(settings: Settings, *, as_json: bool) -> bool:

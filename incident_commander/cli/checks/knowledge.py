@@ -20,7 +20,7 @@ def knowledge_rows(settings: Settings) -> tuple[HealthRow, ...]:
     except BadSettings as error:
         return (HealthRow(name="team knowledge", state="down", detail=str(error)),)
     if settings.ai == "off":
-        unused = HealthRow(name="team knowledge", state="off", detail="runbooks and MCP tools need a model; set IC_AI")
+        unused = HealthRow(name="team knowledge", state="off", detail="runbooks and MCP tools need a language model")
         return (unused,) if team.folder or team.sites.prefixes or team.servers else ()
     return (*_runbook_rows(team), *asyncio.run(_server_rows(team)))
 

@@ -17,6 +17,7 @@ from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
 from ...onboarding.saved import NOTHING_SAVED, Saved
 from ...operating.leadership import SILENT, leader_status
+from ...operating.saved_settings import existing_database
 from ...paging.channels import BadChannel
 from ...paging.channels.channel import Channel
 from ...paging.channels.message import Message
@@ -29,7 +30,6 @@ from ...paging.routes.renamed import renamed_services
 from ...paging.routes.routing import Routing
 from ...paging.routes.routing_file import RoutingError
 from ...paging.silences import silences
-from ..installed import existing_database
 
 _MOST_NAMED = 3
 _RECENT_ALERTS = 2000

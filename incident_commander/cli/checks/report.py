@@ -8,7 +8,7 @@ from ...domain.settings import Settings
 from ...extensions.status import plugin_rows
 from ...onboarding.checks import account_rows, cluster_action_rows, policy_row, resources_row
 from ...operating.preflight import CHECKS
-from ..installed import saved_settings
+from ...operating.saved_settings import saved_settings
 from .ai import ai_rows
 from .costs import cost_row
 from .intake import intake_rows
@@ -41,8 +41,8 @@ def examine(settings: Settings, *, deliver: bool = False) -> tuple[HealthRow, ..
         *integration_rows(settings, deliver=deliver),
         *source_checks(settings, saved),
         *asyncio.run(cluster_action_rows(settings.kubernetes_file)),
-        *ai_rows(settings),
-        *knowledge_rows(settings),
+        *ai_rows(saved.with_model(settings)),
+        *knowledge_rows(saved.with_model(settings)),
         *plugin_rows(settings),
     )
     names = {row.name for row in refused}

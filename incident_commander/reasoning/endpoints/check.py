@@ -1,4 +1,4 @@
-"""Tests an endpoint with one short, real request, for `doctor` and the Setup page."""
+"""Tests an endpoint with one short, real request, for `doctor`."""
 
 import asyncio
 import time
@@ -77,6 +77,11 @@ async def _ask(provider: EndpointProvider) -> Reply[Turn]:
         except Unusable as error:
             problem = error
     raise problem
+
+
+def context_warning(size: Size) -> str:
+    """Return what to do if a context is too small for tools, or an empty string if it is large enough."""
+    return _context(size) if size.tokens < _TOOLS_FROM_TOKENS else ""
 
 
 def _context(size: Size) -> str:

@@ -13,7 +13,7 @@ from pydantic import JsonValue
 from ...domain.settings import BadSettings, Settings
 from ...domain.usage import EndpointService
 
-_ANTHROPIC_URL = "https://api.anthropic.com"
+ANTHROPIC_URL = "https://api.anthropic.com"
 _AZURE_HOST = re.compile(r"\.(openai|cognitiveservices|services\.ai)\.azure\.(com|us|cn)$")
 _PASTED_OPENAI_PATH = re.compile(r"/(chat/completions|completions|responses|models)$|^/api/(chat|generate)$")
 _PASTED_ANTHROPIC_PATH = re.compile(r"/v1(/messages)?$")
@@ -33,6 +33,7 @@ class Endpoint:
         context_tokens: The context size, or None to ask the server.
         usd_per_million: The operator's prices for input and output tokens, or None to use the price list.
         parameters: Fields that are added to the body of every request.
+        is_saved: Whether the URL, the model and the key were saved on the Setup page or with `init`.
     """
 
     api: Literal["openai", "anthropic"]
@@ -45,6 +46,12 @@ class Endpoint:
     request_seconds: float = 120
     usd_per_million: tuple[Decimal, Decimal] | None = None
     parameters: Mapping[str, JsonValue] = field(default_factory=dict)
+    is_saved: bool = False
+
+    def setting(self, part: Literal["URL", "model", "key"]) -> str:
+        """Return the words with which a remedy names the place where a part of the endpoint is set."""
+        variables = {"URL": "IC_AI_BASE_URL", "model": "IC_AI_MODEL", "key": "IC_AI_API_KEY"}
+        return f"the {part} in Setup" if self.is_saved else variables[part]
 
     @property
     def service(self) -> EndpointService:
@@ -84,7 +91,7 @@ def endpoint_of(settings: Settings) -> Endpoint | None:
     """
     if settings.ai != "openai" and settings.ai != "anthropic":
         return None
-    url, query = _address(settings.ai, settings.ai_base_url.strip())
+    url, query = split_address(settings.ai, settings.ai_base_url.strip())
     model = settings.ai_model.strip() or url.partition("/openai/deployments/")[2]
     if not model:
         raise BadSettings(f"IC_AI={settings.ai} needs IC_AI_MODEL. Set it to the model's name on that server.")
@@ -93,11 +100,8 @@ def endpoint_of(settings: Settings) -> Endpoint | None:
         raise BadSettings("IC_AI_API_KEY contains a space or another invalid character. Copy the key again.")
     if own := sorted(_OWN_PARAMETERS & set(settings.ai_parameters)):
         raise BadSettings(f"IC_AI_PARAMETERS sets {', '.join(own)}, which Incident Commander sets itself. Remove it.")
-    if missing := [name for name in ("strands", settings.ai) if find_spec(name) is None]:
-        raise BadSettings(
-            f"IC_AI={settings.ai} needs the Python package {missing[0]}. Install Incident Commander with the extra "
-            "`ai`, or start it with scripts/up. See docs/integrations/model-endpoints.md."
-        )
+    if problem := missing_package(settings.ai):
+        raise BadSettings(problem)
     endpoint = Endpoint(
         api=settings.ai,
         url=url,
@@ -109,13 +113,26 @@ def endpoint_of(settings: Settings) -> Endpoint | None:
         request_seconds=settings.ai_request_seconds,
         usd_per_million=_prices(settings),
         parameters=settings.ai_parameters,
+        is_saved=settings.is_saved("ai"),
     )
     if endpoint.vendor and not key:
-        raise BadSettings(f"{endpoint.host} needs an API key. Set IC_AI_API_KEY.")
+        raise BadSettings(f"{endpoint.host} needs an API key. Set {endpoint.setting('key')}.")
     return endpoint
 
 
-def _address(api: str, given: str) -> tuple[str, dict[str, str]]:
+def missing_package(provider: str) -> str:
+    """Return how to install a package that a provider's models need, or an empty string if none is missing."""
+    needed = ("strands",) if provider == "aws" else ("strands", provider)
+    if (missing := next((name for name in needed if find_spec(name) is None), None)) is None:
+        return ""
+    return (
+        f"This model needs the Python package {missing}. Install Incident Commander with the extra `ai`: run "
+        "`scripts/setup server ai` in a checkout, add `[ai]` to your `pip install` command, or build the image "
+        "with `--build-arg EXTRAS=ai`."
+    )
+
+
+def split_address(api: str, given: str) -> tuple[str, dict[str, str]]:
     """Split an endpoint's address into the base URL and the query parameters.
 
     Error messages do not include the address, because it may contain a secret.
@@ -126,7 +143,7 @@ def _address(api: str, given: str) -> tuple[str, dict[str, str]]:
             "for Ollama."
         )
     try:
-        parts = urlsplit(given or _ANTHROPIC_URL)
+        parts = urlsplit(given or ANTHROPIC_URL)
         is_valid = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0
     except ValueError:
         is_valid = False

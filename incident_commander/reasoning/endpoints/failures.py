@@ -13,6 +13,15 @@ _OVERFLOW = re.compile(
 )
 _CONTEXT_SIZE = re.compile(r"(?:n_ctx\W+|context length (?:is|of) (?:only )?|model length of |tokens > )(\d{3,8})\b")
 _UNKNOWN_MODEL = re.compile(r"model|deployment", re.I)
+_INVALID_MODEL = re.compile(r"invalid model|model_not_found", re.I)
+_NOT_PULLED = re.compile(r"try pulling it|model \W.+\W not found", re.I)
+_NO_CREDIT = re.compile(r"credit balance|insufficient_quota|exceeded your current quota|billing_error", re.I)
+_SPEND_LIMIT = re.compile(r"API usage limits|spend_limit|billing_hard_limit|budget has been exceeded", re.I)
+_REGION = re.compile(r"unsupported_country|country, region, or territory|request not allowed", re.I)
+_FIREWALL = re.compile(r"virtual network|firewall rules|public access is disabled", re.I)
+_OVERLOADED = re.compile(r"overloaded", re.I)
+_OUT_OF_MEMORY = re.compile(r"requires more system memory|out of memory", re.I)
+_LOADING = re.compile(r"loading model", re.I)
 _MOST_QUOTED = 300
 
 
@@ -30,6 +39,15 @@ class Refused(Exception):
     message: str
     body: str = ""
 
+    def says(self, pattern: re.Pattern[str]) -> bool:
+        """Return whether the server's explanation, or the rest of its response, matches a pattern."""
+        return bool(pattern.search(f"{self.message} {self.body}"))
+
+    @property
+    def is_about_billing(self) -> bool:
+        """Whether the account has no credit left or has reached a spend limit, so that a retry does not help."""
+        return self.status == 402 or self.says(_NO_CREDIT) or self.says(_SPEND_LIMIT)
+
     @property
     def is_about_request(self) -> bool:
         """Whether the server might accept a modified version of the request.
@@ -41,7 +59,7 @@ class Refused(Exception):
     @property
     def is_overflow(self) -> bool:
         """Whether the request was too long for the model."""
-        return self.status != 429 and bool(_OVERFLOW.search(f"{self.message} {self.body}"))
+        return self.status != 429 and self.says(_OVERFLOW)
 
     @property
     def context_tokens(self) -> int | None:
@@ -52,32 +70,67 @@ class Refused(Exception):
 
 def explained(refused: Refused, endpoint: Endpoint) -> CallFailed:
     """Convert a server's error response to a failure that says what to do."""
-    status, is_down = refused.status, True
-    if refused.is_overflow:
-        problem, is_down = "The request was too long for the model. Give it a larger context on the server.", False
-    elif status == 401:
+    if refused.status == 401 and not refused.is_overflow:
         # Servers quote a part of the key in this error.
         what = "rejected the API key. Check" if endpoint.key else "needs an API key. Set"
-        return CallFailed(f"The server {what} IC_AI_API_KEY.")
-    elif status == 403:
-        problem = "The server denied access. Check that IC_AI_API_KEY may use this model."
-    elif (status == 404 and _UNKNOWN_MODEL.search(refused.message)) or "invalid model" in refused.message.lower():
-        problem = f"The server has no model named {endpoint.model}. Check IC_AI_MODEL."
-    elif status in (404, 405) or 300 <= status < 400:
-        problem = f"There is no model API at {endpoint.url} (HTTP {status}). Check IC_AI_BASE_URL."
-    elif status in (402, 429):
-        problem = "The server's rate limit or quota was reached. Check the limits of your account."
-    elif 400 <= status < 500:
-        problem, is_down = f"The server refused the request with HTTP {status}.", False
-    else:
-        problem = f"The server failed{'' if status == 200 else f' with HTTP {status}'}. Check its log."
+        return CallFailed(f"The server {what} {endpoint.setting('key')}.")
+    problem, is_down = _problem(refused, endpoint)
     said = "" if refused.message.lstrip().startswith("<") else quoted(refused.message, endpoint)
     return CallFailed(f'{problem} It said: "{said}"' if said else problem, is_down=is_down)
 
 
+def _problem(refused: Refused, endpoint: Endpoint) -> tuple[str, bool]:
+    """Return the problem with its remedy, and whether the next call is likely to fail too."""
+    if refused.is_overflow:
+        return "The request was too long for the model. Give it a larger context on the server.", False
+    if known := _account_problem(refused, endpoint) or _server_problem(refused, endpoint):
+        return known, True
+    if 400 <= refused.status < 500:
+        return f"The server refused the request with HTTP {refused.status}.", False
+    failed = f"The server failed{'' if refused.status == 200 else f' with HTTP {refused.status}'}."
+    remedy = "Try again later, and check the vendor's status page." if endpoint.vendor else "Check its log."
+    return f"{failed} {remedy}", True
+
+
+def _account_problem(refused: Refused, endpoint: Endpoint) -> str:
+    """Explain a refusal that concerns the account. Vendors use different statuses for these, so the words decide."""
+    if refused.says(_SPEND_LIMIT):
+        return "The account has reached its spend limit. Raise it in the vendor's console, or wait until it resets."
+    if refused.is_about_billing:
+        return "The account has no credit left. Add credit or a payment method in the vendor's billing settings."
+    if refused.status == 429:
+        return "The server's rate limit or quota was reached. Wait a minute, or raise the limits of your account."
+    if refused.status != 403:
+        return ""
+    if refused.says(_REGION):
+        return "The vendor does not serve the country or region of this server. Use another provider."
+    if refused.says(_FIREWALL):
+        return "The resource's network rules block this server. Allow its address, or use a private endpoint."
+    return f"The server denied access. Check that {endpoint.setting('key')} may use this model."
+
+
+def _server_problem(refused: Refused, endpoint: Endpoint) -> str:
+    """Explain a refusal that concerns the model or the server."""
+    status, model = refused.status, endpoint.model
+    if status == 529 or refused.says(_OVERLOADED):
+        return "The model is overloaded, which is not a problem with your settings. Try again in a few minutes."
+    if refused.says(_OUT_OF_MEMORY):
+        return "The model does not fit into the server's memory. Choose a smaller model or a smaller context."
+    if status == 503 and refused.says(_LOADING):
+        return "The server is still loading the model. Try again in a minute."
+    if (status == 404 and _UNKNOWN_MODEL.search(refused.message)) or refused.says(_INVALID_MODEL):
+        check = f"The server has no model named {model}. Check {endpoint.setting('model')}."
+        if refused.says(_NOT_PULLED):
+            return f"{check} On Ollama, download the model with `ollama pull {model}`."
+        return f"{check} On Azure, it is the name of the deployment." if endpoint.vendor == "azure" else check
+    if status in (404, 405) or 300 <= status < 400:
+        return f"There is no model API at {endpoint.url} (HTTP {status}). Check {endpoint.setting('URL')}."
+    return ""
+
+
 def unreachable(reason: str, endpoint: Endpoint) -> CallFailed:
     """Return the error for a failed connection."""
-    remedy = "Check IC_AI_BASE_URL, and that the server is running."
+    remedy = f"Check {endpoint.setting('URL')}, and that the server is running."
     if "CERTIFICATE_VERIFY_FAILED" in reason:
         remedy = "If the server uses a private CA, set SSL_CERT_FILE to the path of the CA certificate."
     return CallFailed(f"The connection to {endpoint.host} failed ({quoted(reason, endpoint)}). {remedy}", sent=False)
@@ -85,9 +138,8 @@ def unreachable(reason: str, endpoint: Endpoint) -> CallFailed:
 
 def not_the_api(endpoint: Endpoint) -> CallFailed:
     """Return the failure for an answer that does not follow the protocol."""
-    return CallFailed(
-        f"The answer from {endpoint.url} is incomplete or is not from a model API. Check IC_AI and IC_AI_BASE_URL."
-    )
+    check = f"{'the provider' if endpoint.is_saved else 'IC_AI'} and {endpoint.setting('URL')}"
+    return CallFailed(f"The answer from {endpoint.url} is incomplete or is not from a model API. Check {check}.")
 
 
 def quoted(text: str, endpoint: Endpoint) -> str:

@@ -12,11 +12,10 @@ from ..components.dialogs import dialog, opener
 from ..components.operator import control_form, field, for_operators, problem, submit
 from ..components.panels import expandable, muted, rows
 from ..hosting.links import server_link
-from .parts import IS_ADMIN, button, result, step, trial
+from .parts import IS_ADMIN, SECRET, button, result, step, trial
 from .state import SetupState
 
 _VIEW = SetupState.view
-_SECRET = {"type": "password", "custom_attrs": {"autoComplete": "new-password"}}
 _WHERE = {
     "Slack": "Add an incoming webhook to a Slack app, and paste its URL.",
     "Microsoft Teams": "In the channel, open Workflows, choose a template for webhook alerts, and paste its URL.",
@@ -109,9 +108,9 @@ def metrics() -> rx.Component:
             "Credentials (optional)",
             rx.cond(_VIEW.prometheus_credentials != "", kept),
             rx.el.div(
-                field("Bearer token", "token", wide=True, **_SECRET),
+                field("Bearer token", "token", wide=True, **SECRET),
                 field("User", "user", wide=False),
-                field("Password", "password", wide=False, **_SECRET),
+                field("Password", "password", wide=False, **SECRET),
                 class_name="control-form",
                 key=SetupState.saves,
             ),

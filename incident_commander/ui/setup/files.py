@@ -1,4 +1,4 @@
-"""The setup steps for infrastructure, actions and AI.
+"""The setup steps for infrastructure and actions.
 
 These steps are configured in files rather than on the page, because they give access to production systems.
 """
@@ -14,18 +14,6 @@ from .parts import result, step, trial
 from .state import SetupState
 
 _SLACK = "IC_SLACK_WEBHOOK_URL=https://hooks.slack.com/services/T000/B000/XXXX\nIC_SLACK_SIGNING_SECRET=..."
-
-_ENDPOINTS = (
-    (
-        "Use Ollama, vLLM, llama.cpp or LiteLLM",
-        "IC_AI=openai\nIC_AI_BASE_URL=http://localhost:11434/v1\nIC_AI_MODEL=your-model",
-    ),
-    (
-        "Use OpenAI or Azure OpenAI",
-        "IC_AI=openai\nIC_AI_BASE_URL=https://api.openai.com/v1\nIC_AI_MODEL=your-model\nIC_AI_API_KEY=your-key",
-    ),
-    ("Use Anthropic's API", "IC_AI=anthropic\nIC_AI_MODEL=your-model\nIC_AI_API_KEY=your-key"),
-)
 
 
 def infrastructure() -> rx.Component:
@@ -100,29 +88,6 @@ def actions() -> rx.Component:
         trial("actions", "Test the policy", service),
         result("actions"),
     )
-
-
-def ai() -> rx.Component:
-    """Render the setup step that explains how to enable the AI services."""
-    return step(
-        "ai",
-        "A language model investigates incidents that the built-in analysis cannot explain, and answers your "
-        "questions. You can use Amazon Bedrock, Anthropic or any OpenAI-compatible API. Hosted providers charge for "
-        "each call, including test calls.",
-        expandable(
-            "Use Amazon Bedrock (recommended)",
-            _variables("IC_AI=aws\nIC_AI_REGION=us-east-1\nIC_AI_BUDGET_DAY_USD=10", "Variables for the AI services"),
-            rx.el.p("This command prints the IAM policy that the server's AWS credentials need."),
-            command(SetupState.program, " doctor --iam", label="Command that prints the IAM policy for Bedrock"),
-        ),
-        *(_another_endpoint(*each) for each in _ENDPOINTS),
-        trial("ai", "Test the AI services"),
-        result("ai"),
-    )
-
-
-def _another_endpoint(title: str, lines: str) -> rx.Component:
-    return expandable(title, _variables(lines, f"Variables to {title[0].lower()}{title[1:]}"))
 
 
 def _variables(lines: str, label: str) -> rx.Component:

@@ -12,7 +12,7 @@ from ..components.icons import icon
 from ..components.operator import SIGNED_IN
 from ..components.panels import expandable
 from ..ops.connection import connection
-from . import connections, files, services
+from . import connections, files, model, services
 from .parts import IS_ADMIN, STEPS, mark
 from .state import SetupState
 
@@ -25,17 +25,18 @@ def setup() -> rx.Component:
         rx.cond(SetupState.ready & ~IS_ADMIN, _sign_in()),
         connections.alerts(),
         connections.metrics(),
+        model.model(),
         connections.notifications(),
         services.services(),
         files.infrastructure(),
         files.actions(),
-        files.ai(),
         class_name="column",
     )
     content = rx.el.div(
         _checklist(),
         steps,
         connections.dialogs(),
+        model.disconnect_dialog(),
         services.correction_dialog(),
         rx.cond(
             SetupState.ready,

@@ -14,11 +14,11 @@ from .state import SetupState
 STEPS = {
     "alerts": "Send your alerts",
     "metrics": "Connect metrics",
+    "ai": "Connect a language model (recommended)",
     "notifications": "Get notified",
     "services": "Review your services (optional)",
     "infrastructure": "Connect a cluster or AWS account (optional)",
     "actions": "Allow actions (optional)",
-    "ai": "Use a language model (optional)",
 }
 _GUIDES = {
     "alerts": "See all alert sources.",
@@ -30,6 +30,8 @@ _GUIDES = {
     "ai": "Read the model guide.",
 }
 IS_ADMIN = may("administer")
+SECRET = {"type": "password", "custom_attrs": {"autoComplete": "new-password"}}
+"""The attributes of a field for a secret."""
 
 
 def status_of(name: str) -> Step:
@@ -89,7 +91,7 @@ def trial(step_name: str, label: str, *fields: rx.Component, name: rx.Var[str] |
 def result(name: str) -> rx.Component:
     """Render the result of a step's last test or change."""
     outcome, control = SetupState.outcome, OperatorState.told_by
-    failed = (control.startswith(f"test {name} ") | (control == f"save {name}")) & (OperatorState.problem != "")
+    failed = (control.startswith(f"test {name} ") | control.startswith(f"save {name}")) & (OperatorState.problem != "")
     passed = rx.el.div(
         rx.el.p(outcome.summary, " ", rx.cond(outcome.href != "", rx.el.a("View the incident", href=outcome.href))),
         health_rows(outcome.rows, with_state=name != "actions"),

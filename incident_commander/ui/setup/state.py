@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from functools import partial
 from urllib.parse import urlsplit
 
 import reflex as rx
@@ -15,6 +16,8 @@ from ...onboarding import snippets
 from ...onboarding.checks import Discovery
 from ...onboarding.corrections import digest_of, file_of, unconfirmed
 from ...onboarding.entries import correction_entry
+from ...onboarding.model_entry import ModelForm
+from ...onboarding.model_terms import text_choice
 from ...onboarding.origins import origin_of, program
 from ...onboarding.service import Setup
 from ...store import DatabaseClosed
@@ -51,6 +54,7 @@ class SetupState(OperatorState):
             started.
         is_local: Whether only this machine can reach the server at `origin`.
         saves: The number of times that a form was saved. The forms are cleared whenever it increases.
+        progress: The steps of the last test of a language model.
     """
 
     ready: bool = False
@@ -59,6 +63,7 @@ class SetupState(OperatorState):
     services: ServicesView = ServicesView()
     outcome: SetupResult = SetupResult()
     saves: int = 0
+    progress: list[str] = []
     token_origin: str = ""
     program: str = "incident-commander"
     origin: str = ""
@@ -72,6 +77,7 @@ class SetupState(OperatorState):
         """Generate the configuration snippets, and determine how an admin signs in."""
         settings = access().identity.settings
         self.origin, self.program, self.outcome = server_url(self.router), program(), SetupResult()
+        self.progress = []
         self.token_origin = origin_of("operator_token") if settings.operator_token else ""
         self.is_local = is_loopback(urlsplit(self.origin).hostname or "")
         with_secret = bool(settings.alert_secrets)
@@ -87,7 +93,39 @@ class SetupState(OperatorState):
     @rx.event(background=True)
     async def test(self, form: Form) -> None:
         step = _field(form, "step")[:LONGEST]
-        await _apply(self, step, f"test {step} {_field(form, 'name')[:LONGEST]}", lambda *of: _test(step, form, *of))
+        control = f"test {step} {_field(form, 'name')[:LONGEST]}"
+        await _apply(self, step, control, partial(_test, step, form, partial(_report, self)))
+
+    @rx.event(background=True)
+    async def connect_model(self, form: Form) -> None:
+        """Test a language model with a recorded incident, and save it if it can be used."""
+
+        async def change(setup: Setup, by: str) -> SetupResult:
+            entered = ModelForm(*(_field(form, name) for name in ("provider", "url", "model", "key", "region")))
+            text_in_messages = None if setup.settings.is_given("ai_text_in_messages") else _text_answer(form)
+            result = await setup.connect_model(by, entered, text_in_messages, partial(_report, self))
+            return SetupResult(summary=f"The model is saved. {result}")
+
+        await _apply(self, "ai", "save ai", change)
+
+    @rx.event(background=True)
+    async def disconnect_model(self, form: Form) -> None:
+
+        async def change(setup: Setup, by: str) -> SetupResult:
+            await setup.changes.disconnect_model(by)
+            return SetupResult(summary="The model is disconnected, and its key is deleted.")
+
+        await _apply(self, "ai", "toast:disconnect model", change)
+
+    @rx.event(background=True)
+    async def choose_message_text(self, form: Form) -> None:
+        """Save whether messages may contain the model's own text."""
+
+        async def change(setup: Setup, by: str) -> SetupResult:
+            await setup.changes.choose_message_text(by, _text_answer(form))
+            return SetupResult(summary=text_choice(_text_answer(form)))
+
+        await _apply(self, "ai", "save ai text", change)
 
     @rx.event(background=True)
     async def connect_prometheus(self, form: Form) -> None:
@@ -155,7 +193,7 @@ async def _apply(
 ) -> None:
     async def run(operations: Operations, by: str) -> str:
         async with state:
-            state.outcome = SetupResult()
+            state.outcome, state.progress = SetupResult(), []
         outcome = await work(operations.setup, by)
         await operations.setup.connections.reload()
         async with state:
@@ -167,7 +205,18 @@ async def _apply(
     await act(state, control, run)
 
 
-async def _test(step: str, form: Form, setup: Setup, by: str) -> SetupResult:
+async def _report(state: SetupState, progress: str) -> None:
+    async with state:
+        state.progress = [*state.progress, progress]
+
+
+def _text_answer(form: Form) -> bool:
+    if (answer := _field(form, "text")) not in ("yes", "no"):
+        raise ValueError("Choose whether messages may contain the model's text.")
+    return answer == "yes"
+
+
+async def _test(step: str, form: Form, report: Callable[[str], Awaitable[None]], setup: Setup, by: str) -> SetupResult:
     match step:
         case "alerts":
             summary = "The test alert opened an incident, which was closed again. Nobody was notified."
@@ -186,8 +235,13 @@ async def _test(step: str, form: Form, setup: Setup, by: str) -> SetupResult:
             return _checked(await setup.test_infrastructure(), "No cluster or AWS account is configured yet.")
         case "actions":
             return await _decisions(setup, _field(form, "service").strip())
+        case "ai" if _field(form, "name") == "aws":
+            return _checked(await setup.test_aws_ai_services(), "Amazon Bedrock is not connected.")
         case "ai":
-            return _checked(await setup.test_ai(), "No language model is configured.")
+            checked = await setup.test_model(report)
+            if checked.state == "down":
+                raise ValueError(checked.detail)
+            return SetupResult(summary=checked.detail)
     raise ValueError("There is no such step.")
 
 

@@ -1,0 +1,131 @@
+"""Keeps a worker's language model in sync with the saved settings."""
+
+import asyncio
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from ..domain.health import HealthRow
+from ..domain.message_text import MessageText
+from ..domain.settings import Settings
+from ..response.stage_context import load_record
+from ..store import Database
+from .investigations import request_investigations
+from .saved import Saved, SavedModel, problem_row
+
+if TYPE_CHECKING:
+    from ..reasoning.ai_services import AiServices
+    from ..reasoning.model_catalogue import EndOfLifeCheck
+
+RETIRED_SECONDS = 300.0
+"""How long the clients of a replaced model stay open. It sends nothing, but a call may still wait for its answer."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Clients:
+    services: "AiServices"
+    end_of_life: "EndOfLifeCheck | None"
+
+    @classmethod
+    def of(cls, database: Database, settings: Settings) -> "_Clients":
+        """Create the clients without calling a model. This blocks, because their libraries load slowly."""
+        from ..reasoning.ai_services import AiServices, AiSettings
+        from ..reasoning.model_catalogue import EndOfLifeCheck
+
+        services = AiServices(database, AiSettings.of(settings))
+        return cls(services, EndOfLifeCheck.of(settings) if settings.ai == "aws" else None)
+
+    def close(self) -> None:
+        self.services.close()
+        if self.end_of_life is not None:
+            self.end_of_life.close()
+
+
+class LiveModel:
+    """The model that is configured by environment variables, or else the one that is saved on the Setup page.
+
+    Attributes:
+        settings: The settings from the environment, combined with the saved model.
+        saved: The saved model, if it is in effect.
+        problem: A health row that says why the saved model cannot be used, or None.
+
+    Raises:
+        BadSettings, ModelsError, PricesError: The model in the environment variables is invalid.
+    """
+
+    def __init__(self, database: Database, settings: Settings, message_text: MessageText) -> None:
+        self._database, self._configured, self._message_text = database, settings, message_text
+        self.settings = settings
+        self.saved: SavedModel | None = None
+        self.problem: HealthRow | None = None
+        self._clients = None if settings.ai == "off" else _Clients.of(database, settings)
+        self._listeners: list[Callable[[], None]] = []
+        self._prepared: _Clients | None = None
+
+    @property
+    def services(self) -> "AiServices | None":
+        """The AI services, or None if no model is connected."""
+        return self._clients.services if self._clients else None
+
+    @property
+    def end_of_life(self) -> "EndOfLifeCheck | None":
+        """The check for Bedrock models that are nearing their end of life, or None if Bedrock is not used."""
+        return self._clients.end_of_life if self._clients else None
+
+    def follow(self, listener: Callable[[], None]) -> None:
+        """Call a function now, and whenever a model is connected, replaced or disconnected."""
+        self._listeners.append(listener)
+        listener()
+
+    def resting(self) -> tuple[str, ...]:
+        """Return the services whose most recent call failed."""
+        return self.services.resting() if self.services else ()
+
+    async def use(self, saved: Saved) -> None:
+        """Apply the saved model, and the saved choice about message text. The previous model is sent nothing more."""
+        self._message_text.may_quote_model = self._configured.ai_text_in_messages or bool(saved.text_in_messages)
+        if saved.model == self.saved:
+            return
+        if self._clients is not None:
+            self._clients.services.disconnect()
+            asyncio.get_running_loop().call_later(RETIRED_SECONDS, self._clients.close)
+        settings, clients, problem = self._configured, None, None
+        if saved.model is not None:
+            settings = saved.model.applied_to(settings)
+            try:
+                clients = await asyncio.to_thread(_Clients.of, self._database, settings)
+            except Exception as error:  # noqa: BLE001 - whatever is wrong with the model, alerts must still be paged
+                problem = problem_row("ai", f"The saved model cannot be used. {error}")
+        self.settings, self.saved, self._clients, self.problem = settings, saved.model, clients, problem
+        for listener in self._listeners:
+            listener()
+
+    async def prepare(self) -> None:
+        """Load what a newly connected model needs, so that the first incident does not wait for it."""
+        if (clients := self._clients) is None or clients is self._prepared:
+            return
+        await clients.services.open()
+        self._prepared = clients
+        if clients.end_of_life is not None:
+            await clients.end_of_life.look()
+        await clients.services.warm()
+
+    async def retry_unanswered(self) -> None:
+        """Request a new investigation of each open incident to which an earlier model gave no answer.
+
+        The request is made once for each incident and saved model. Only the leader calls this method.
+        """
+        if (model := self.saved) is None:
+            return
+        async with self._database.read() as unit:
+            incidents = await unit.incidents.unfinished(practice=False)
+        unanswered = []
+        for incident in incidents:
+            earlier = (await load_record(self._database, incident.id)).model_investigations
+            if earlier and earlier[-1].ended and not earlier[-1].has_answer:
+                unanswered.append(incident.id)
+        await request_investigations(self._database, unanswered, f"model/{model.id}", "a model was connected")
+
+    def close(self) -> None:
+        if self._clients is not None:
+            self._clients.close()

@@ -1,0 +1,82 @@
+"""Validates the language model that an admin enters, without using the network. Errors never repeat a URL or a key."""
+
+import re
+import secrets
+from dataclasses import dataclass, field, replace
+
+from ..domain.settings import REGION_PATTERN, BadSettings, Settings
+from ..reasoning.endpoints.endpoint import ANTHROPIC_URL, endpoint_of, missing_package, split_address
+from .entries import LONGEST_SECRET, LONGEST_URL, NotSaved
+from .model_terms import DEFAULT_ANTHROPIC_MODEL
+from .origins import origin_of
+from .saved import Provider, SavedModel
+
+MAX_MODEL_NAME_LENGTH = 200
+"""The limit in characters, which leaves room for the path of a model file."""
+
+
+@dataclass(frozen=True, slots=True)
+class ModelForm:
+    """What an admin entered. Each provider uses only some of the fields."""
+
+    provider: str
+    url: str = field(default="", repr=False)
+    model: str = ""
+    key: str = field(default="", repr=False)
+    region: str = ""
+
+
+def model_entry(form: ModelForm, before: SavedModel | None, settings: Settings) -> SavedModel:
+    """Validate and return a model. If no key is entered, the key of `before` is kept for the same provider and URL.
+
+    Raises:
+        NotSaved: A value is missing or invalid, or a package is not installed.
+    """
+    if form.provider == "aws":
+        entry = _on_bedrock(form.region.strip(), settings)
+    elif form.provider == "anthropic":
+        model = form.model.strip() or DEFAULT_ANTHROPIC_MODEL
+        entry = _at_endpoint("anthropic", replace(form, url=form.url.strip() or ANTHROPIC_URL, model=model), before)
+    elif form.provider == "openai":
+        entry = _at_endpoint("openai", form, before)
+    else:
+        raise NotSaved("Choose one of these providers: aws, anthropic or openai.")
+    if problem := missing_package(entry.provider):
+        raise NotSaved(problem)
+    try:
+        endpoint_of(entry.applied_to(settings))
+    except BadSettings as error:
+        raise NotSaved(str(error)) from None
+    return replace(entry, id=secrets.token_hex(8))
+
+
+def _on_bedrock(region: str, settings: Settings) -> SavedModel:
+    if not re.fullmatch(REGION_PATTERN, region):
+        raise NotSaved("Enter an AWS region, such as us-east-1.")
+    if region and settings.ai_region not in ("", region):
+        raise NotSaved(f"The region is set by {origin_of('ai_region')}, which takes precedence. Change it there.")
+    return SavedModel("aws", region=region)
+
+
+def _at_endpoint(provider: Provider, form: ModelForm, before: SavedModel | None) -> SavedModel:
+    written, model, key = form.url.strip(), form.model.strip(), form.key.strip()
+    try:
+        url, query = split_address(provider, written)
+    except BadSettings:
+        raise NotSaved(
+            "Enter the HTTP or HTTPS address of the model's API, such as http://localhost:11434/v1, without a user "
+            "name or a password."
+        ) from None
+    mistakes = {
+        f"The URL can have at most {LONGEST_URL:,} characters.": len(written) > LONGEST_URL,
+        "The URL contains an @. Enter a key in its own field.": "@" in url.partition("://")[2],
+        "Enter the name that the server uses for the model.": not model and "/openai/deployments/" not in url,
+        "The model's name is too long or invalid.": len(model) > MAX_MODEL_NAME_LENGTH or not model.isprintable(),
+        f"The API key can have at most {LONGEST_SECRET:,} characters.": len(key) > LONGEST_SECRET,
+        "The API key contains a space or another invalid character. Copy it again.": not re.fullmatch(r"[!-~]*", key),
+    }
+    if message := next((message for message, applies in mistakes.items() if applies), ""):
+        raise NotSaved(message)
+    if before is not None and (before.provider, before.url) == (provider, url):
+        return SavedModel(provider, url, model, key or before.key, query or before.query)
+    return SavedModel(provider, url, model, key, query)

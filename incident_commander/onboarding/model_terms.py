@@ -1,0 +1,100 @@
+"""Says what a language model is sent and what it costs, for the Setup page and for `init`."""
+
+from decimal import Decimal
+from functools import cache
+
+from ..domain.base import utc_now
+from ..domain.settings import Settings
+from ..domain.texts.wording import exact_usd
+from ..reasoning.costs.prices import load_prices
+from ..reasoning.endpoints.endpoint import ANTHROPIC_URL
+from ..reasoning.models import load_models
+from .saved import Provider
+
+PROVIDERS: dict[Provider, str] = {
+    "aws": "Amazon Bedrock",
+    "anthropic": "Anthropic",
+    "openai": "OpenAI, Ollama or another compatible endpoint",
+}
+DEFAULT_ANTHROPIC_MODEL = "claude-sonnet-4-6"
+"""The model that also investigates on Bedrock."""
+DEFAULT_REGION = "us-east-1"
+MEDIAN_TOKENS, LARGEST_TOKENS = 7_900, 19_493
+"""The tokens of one investigation, as measured in docs/development/benchmarks.md."""
+
+WHAT_IS_SENT = (
+    "Nothing is sent until an admin connects a model. The model then receives the alerts, metrics, log lines, traces, "
+    "changes, runbooks, and cluster or AWS settings of real incidents, and the questions that people ask. Secrets and "
+    "personal data are masked if their format is recognised."
+)
+WHAT_THE_TEST_DOES = (
+    "The test has the model investigate a recorded incident of our own example shop. It sends none of your data, and "
+    "counts towards the daily budget."
+)
+TEXT_QUESTION = "May notifications, the card and Slack contain the model's own text?"
+TEXT_EXPLANATION = (
+    "People then get the model's title and one sentence, labelled as unverified. That text can repeat details from "
+    "your logs to everybody who reads the channel."
+)
+
+
+def text_choice(is_allowed: bool) -> str:
+    """Say whether messages contain the model's text."""
+    return f"Notifications, the card and Slack {'may' if is_allowed else 'do not'} contain the model's own text."
+
+
+def usage_text(settings: Settings) -> str:
+    """Say how many tokens an incident needs, and which budgets apply."""
+    incident, day = exact_usd(settings.ai_budget_incident_usd), exact_usd(settings.ai_budget_day_usd)
+    return (
+        f"In our benchmark, an incident used about {MEDIAN_TOKENS:,} tokens (median) and at most {LARGEST_TOKENS:,}, "
+        f"without the model's thinking. Yours may need more. The budgets are {incident} for an incident and {day} a "
+        f"day, or {settings.ai_budget_day_tokens:,} tokens a day if the price is not known."
+    )
+
+
+def default_price_text(provider: Provider, settings: Settings) -> str:
+    """Say what an incident costs with a provider's default model. The first call loads the price list, which blocks."""
+    if provider == "aws":
+        return bedrock_price_text(settings)
+    if provider == "anthropic":
+        return price_text(DEFAULT_ANTHROPIC_MODEL, ANTHROPIC_URL)
+    return "The price depends on the model. The test shows it if it is known."
+
+
+def bedrock_price_text(settings: Settings) -> str:
+    """Say what an incident costs with the Bedrock model that investigates."""
+    model = _investigating_model(tuple(settings.model_ids.items()), settings.ai_region or DEFAULT_REGION)
+    return f"{price_text(model)} Amazon's Nova and Titan models add a few short calls."
+
+
+@cache
+def price_text(model: str, url: str = "", usd_per_million: tuple[Decimal, Decimal] | None = None) -> str:
+    """Say what the median incident costs with a model.
+
+    The benchmark does not separate input from output, so the result is a range.
+
+    Args:
+        url: The URL of the model's API, or an empty string for Bedrock.
+        usd_per_million: The configured prices of input and output tokens, or None to use the price list.
+    """
+    low: Decimal | None
+    high: Decimal | None
+    if usd_per_million is None:
+        prices, now = load_prices(), utc_now()
+        low = prices.of_tokens(model, MEDIAN_TOKENS, 0, now, url).usd
+        high = prices.of_tokens(model, 0, MEDIAN_TOKENS, now, url).usd
+    else:
+        low, high = (each * MEDIAN_TOKENS / 1_000_000 for each in usd_per_million)
+    if low is None or high is None:
+        return f"The price of {model} is not known. To set it, use IC_AI_PRICE_INPUT_USD and IC_AI_PRICE_OUTPUT_USD."
+    return (
+        f"At the {'list' if usd_per_million is None else 'configured'} price of {model}, {MEDIAN_TOKENS:,} tokens cost "
+        f"between {exact_usd(low)} (all input) and {exact_usd(high)} (all output)."
+    )
+
+
+@cache
+def _investigating_model(overrides: tuple[tuple[str, str], ...], region: str) -> str:
+    models = load_models().with_ids(dict(overrides))
+    return models.models[models.tasks["investigate"].models[0]].id_in(region)

@@ -1,0 +1,82 @@
+"""The data of the Setup step that connects a language model. It contains no secrets."""
+
+from ..domain.base import Value
+from ..onboarding import model_terms as terms
+from ..onboarding.saved import Provider, SavedModel
+from ..onboarding.service import Setup
+from ..reasoning.endpoints.endpoint import ANTHROPIC_URL, missing_package
+
+
+class ProviderView(Value):
+    """The form of one provider.
+
+    Attributes:
+        url, model: The saved values, or else the defaults.
+        has_key: Whether a key is saved for this URL.
+        price: What an incident costs with the provider's default model.
+        missing: How to install a package that the provider needs. It is empty if nothing is missing.
+    """
+
+    url: str = ""
+    model: str = ""
+    has_key: bool = False
+    price: str = ""
+    missing: str = ""
+
+
+class ModelView(Value):
+    """The connected model, and the forms for connecting one.
+
+    Attributes:
+        is_saved: Whether a model is saved, even if it cannot be used.
+        is_locked, is_text_locked: Whether environment variables set the model, and the choice about message text.
+        text_answer: `yes` or `no` if an admin has said whether messages may contain the model's text, or else empty.
+        usage, price: How many tokens an incident needs, and what they cost with the connected model.
+    """
+
+    is_connected: bool = False
+    uses_bedrock: bool = False
+    is_saved: bool = False
+    is_locked: bool = False
+    is_text_locked: bool = False
+    text_answer: str = ""
+    usage: str = ""
+    price: str = ""
+    region: str = ""
+    aws: ProviderView = ProviderView()
+    anthropic: ProviderView = ProviderView()
+    openai: ProviderView = ProviderView()
+
+
+def model_view(setup: Setup) -> ModelView:
+    """Return the data of the step without a network call. The first call blocks, so make it in a thread."""
+    settings, saved = setup.model.settings, setup.connections.saved
+
+    def provider(name: Provider, url: str = "", model: str = "") -> ProviderView:
+        shown = saved.model if saved.model and saved.model.provider == name else SavedModel(name, url, model)
+        price, missing = terms.default_price_text(name, settings), missing_package(name)
+        return ProviderView(url=shown.url, model=shown.model, has_key=bool(shown.key), price=price, missing=missing)
+
+    return ModelView(
+        is_connected=setup.model.services is not None,
+        uses_bedrock=settings.ai == "aws",
+        is_saved=saved.model is not None or "ai" in saved.unreadable,
+        is_locked=setup.settings.is_given("ai"),
+        is_text_locked=setup.settings.is_given("ai_text_in_messages"),
+        text_answer={True: "yes", False: "no", None: ""}[saved.text_in_messages],
+        usage=terms.usage_text(settings),
+        price=_price(setup),
+        region=settings.ai_region or terms.DEFAULT_REGION,
+        aws=provider("aws"),
+        anthropic=provider("anthropic", ANTHROPIC_URL, terms.DEFAULT_ANTHROPIC_MODEL),
+        openai=provider("openai"),
+    )
+
+
+def _price(setup: Setup) -> str:
+    if (services := setup.model.services) is None:
+        return ""
+    if services.endpoint is None:
+        return terms.bedrock_price_text(setup.model.settings)
+    endpoint = services.endpoint.endpoint
+    return terms.price_text(endpoint.model, endpoint.url, endpoint.usd_per_million)

@@ -1,0 +1,50 @@
+"""Each vendor's usual refusal, in the vendor's own words, gets the remedy that helps."""
+
+import pytest
+from botocore.exceptions import ClientError
+
+from incident_commander.aws.errors import translate
+from incident_commander.reasoning.endpoints.endpoint import Endpoint
+from incident_commander.reasoning.endpoints.failures import Refused, explained
+
+
+@pytest.mark.parametrize(
+    ("status", "message", "remedy"),
+    [
+        (401, "invalid x-api-key", "Check the key in Setup."),
+        (400, "Your credit balance is too low to access the Anthropic API.", "Add credit"),
+        (429, "You exceeded your current quota, please check your plan and billing details.", "Add credit"),
+        (400, "You have reached your specified workspace API usage limits.", "its spend limit"),
+        (429, "This request would exceed your organization's rate limit.", "Wait a minute"),
+        (529, "Overloaded", "not a problem with your settings"),
+        (200, "Overloaded", "not a problem with your settings"),
+        (403, "Country, region, or territory not supported", "does not serve the country"),
+        (403, "Request not allowed", "does not serve the country"),
+        (403, "Access denied due to Virtual Network/Firewall rules.", "network rules"),
+        (404, "model: qwen3", "Check the model in Setup."),
+        (404, "model 'qwen3' not found", "`ollama pull qwen3`"),
+        (500, "model requires more system memory (34 GiB) than is available", "Choose a smaller model"),
+        (503, "Loading model", "still loading"),
+    ],
+)
+def test_an_endpoints_refusal(status, message, remedy):
+    endpoint = Endpoint("openai", "http://gpu/v1", "qwen3", key="own-key-123456", is_saved=True)
+    assert remedy in str(explained(Refused(status, message), endpoint)).partition(" It said")[0]
+
+
+@pytest.mark.parametrize(
+    ("code", "message", "remedy"),
+    [
+        ("AccessDeniedException", "Access denied.", "allow bedrock:InvokeModel to the role"),
+        ("AccessDeniedException", "Not authorized to perform the required AWS Marketplace actions "
+         "(aws-marketplace:ViewSubscriptions, aws-marketplace:Subscribe).", "call it once with a role"),
+        ("AccessDeniedException", "Model access is denied due to INVALID_PAYMENT_INSTRUMENT.", "valid payment method"),
+        ("AccessDeniedException", "With an explicit deny in a service control policy.", "in every region"),
+        ("ResourceNotFoundException", "Model use case details have not been submitted.", "submit the use case form"),
+        ("ValidationException", "The provided model identifier is invalid.", "choose a region"),
+        ("ThrottlingException", "Too many tokens per day, please wait before trying again.", "higher daily quota"),
+    ],
+)  # fmt: skip
+def test_a_refusal_by_bedrock(code, message, remedy):
+    error = ClientError({"Error": {"Code": code, "Message": message}}, "Converse")
+    assert remedy in str(translate(error, "bedrock-runtime", "Converse"))
