@@ -3,7 +3,8 @@ export const CHOSEN = "chosen-before-sign-in"; // in sessionStorage, because sin
 const VALID_MS = 10 * 60_000;
 const APPEARS_WITHIN_MS = 15_000;
 
-const dialogNamed = (name) => document.querySelector(`dialog[data-dialog="${name}"]`);
+// If an approval request has two options, neither dialog is opened, because the person must choose.
+const dialogNamed = (name) => document.querySelector(`dialog[data-dialog="${name}"]:not(.approval:not(:only-of-type) *)`);
 // Answers to an approval request are never restored, because the plan may have changed in the meantime.
 const typedIn = (dialog) =>
   dialog.closest(".approval") ? [] : [...dialog.querySelectorAll("input[name]:not([type=hidden], [type=password], [type=radio], [type=checkbox]), textarea, select")];

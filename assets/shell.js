@@ -9,7 +9,9 @@ const dialogs = (selector = "") => [...document.querySelectorAll(`dialog[open]${
 let announced = null; // the newest news that this tab has seen, on any page
 
 function open(button) {
-  const dialog = document.querySelector(`dialog[data-dialog="${button.dataset.opens}"]`);
+  const named = `dialog[data-dialog="${button.dataset.opens}"]`;
+  // Each option of an approval request has its own dialogs.
+  const dialog = button.closest(".approval")?.querySelector(named) ?? document.querySelector(named);
   if (!dialog) return;
   if (button.dataset.opens === "operator") rememberChoice(button);
   button.closest("dialog.menu")?.close();

@@ -24,6 +24,9 @@ RATES_RULE = "catalogue"
 MODEL_RULE = "model-disagrees"
 """The rule name that is reported when approval is needed only because a model disagrees with the diagnosis."""
 
+PROPOSED_RULE = "proposed-by-model"
+"""The rule name that is reported when the decision follows from the fact that a model proposed the plan."""
+
 IRREVERSIBLE = "This cannot be undone, so a person must approve."
 _BY_LEVEL: dict[TrustLevel, str] = {
     "observe": "The trust level for this action is Observe, so it is only recorded.",
@@ -62,6 +65,16 @@ def within_rates(
     if by_policy.decision == "needs_approval":
         return by_policy.model_copy(update={"reason": f"{by_policy.reason} {reason}"})
     return Authorisation(decision="needs_approval", rule=RATES_RULE, reason=reason)
+
+
+def with_care_for_proposals(by_policy: Authorisation, spec: ActionSpec) -> Authorisation:
+    """Require approval for a plan that a model proposed, and refuse the actions that a model may never propose."""
+    if spec.never_by_model:
+        return Authorisation(decision="deny", rule=PROPOSED_RULE, reason="A model may never propose this action.")
+    if by_policy.decision == "deny":
+        return by_policy
+    reason = "A language model proposed this fix, so a person must approve."
+    return by_policy.updated({"decision": "needs_approval", "rule": PROPOSED_RULE, "reason": reason})
 
 
 def with_care_for_data(permitted: Authorisation, spec: ActionSpec, action: Action, kind: ServiceKind) -> Authorisation:

@@ -15,12 +15,13 @@ Checks 4 to 7 run in the transaction that records the action. They run even if t
 pass between the approval and the action.
 
 A person's signed order can replace the certificate and needs no separate approval. The trust level and a model's
-disagreement limit only what the agents may decide, so they do not apply to an order.
+disagreement limit only what the agents may decide, so they do not apply to an order. An order for a plan that a model
+proposed counts as its approval, so the policy's list of approvers applies to it even if the policy allows the action.
 """
 
 from collections.abc import Callable
 from datetime import datetime
-from typing import Protocol
+from typing import Literal, Protocol
 
 from ..domain.ballot import Certificate
 from ..domain.incident import Incident
@@ -35,6 +36,7 @@ from .authority import (
     missing_approval,
     remembered_since,
     with_care_for_data,
+    with_care_for_proposals,
     with_care_for_risks,
     with_disagreement,
     within_rates,
@@ -45,6 +47,9 @@ from .register import Entry, Register
 
 Verifier = Callable[[Certificate, Plan, Incident], None]
 """A function that raises an exception unless the certificate proves a quorum for exactly this plan and incident."""
+
+_Chooser = Literal["agents", "person", "model"]
+"""Who chose a plan."""
 
 
 class Site(Protocol):
@@ -111,17 +116,24 @@ class Gate:
         self._verify = verify
         self._register = register
 
-    async def decide(self, incident: Incident, plan: Plan, site: Site, *, ordered: bool = False) -> Authorisation:
+    async def decide(
+        self, incident: Incident, plan: Plan, site: Site, *, ordered: bool = False, proposed: bool = False
+    ) -> Authorisation:
         """Return what the gate would decide about a certified plan, without running it.
 
         Call this before asking for approval.
+
+        Args:
+            ordered: Whether the plan would run on a person's order.
+            proposed: Whether a model proposed the plan. Such a plan runs only on an order.
         """
+        chooser: _Chooser = "model" if proposed else "person" if ordered else "agents"
         topology = await _known_topology(site)
         async with self._register.reading() as entry:
             stopped = stopped_by(await entry.kill_switch())
             if stopped and plan.action is not None:
                 return Authorisation(decision="deny", rule="kill-switch", reason=stopped)
-            return await self._decided(entry, incident, plan, site, topology, without="", ordered=ordered)
+            return await self._decided(entry, incident, plan, site, topology, without="", chooser=chooser)
 
     async def execute(
         self,
@@ -153,8 +165,7 @@ class Gate:
             await _check_issued(entry, proof)
             await _check_votes(entry, proof, await site.clock.now())
             await _check_round(entry, incident, proof.round, plan)
-            ordered = isinstance(proof, Order)
-            decided = await self._decided(entry, incident, plan, site, topology, idempotency_key, ordered)
+            decided = await self._decided(entry, incident, plan, site, topology, idempotency_key, _chooser(proof))
             if decided.decision == "deny":
                 raise Unauthorised(decided.reason)
             now = await site.clock.now()
@@ -231,7 +242,7 @@ class Gate:
         site: Site,
         topology: Topology | None,
         without: str,
-        ordered: bool,
+        chooser: _Chooser,
     ) -> Authorisation:
         """Return the strictest result of the policy, the rate limits and the trust level, using the current
         register.
@@ -245,8 +256,10 @@ class Gate:
             self._bounded(plan, plan.action, topology)
         except OutOfBounds as error:
             return Authorisation(decision="deny", rule=RATES_RULE, reason=str(error))
+        if chooser == "model":
+            by_policy = with_care_for_proposals(by_policy, self._catalogue[plan.action.name])
         permitted = within_rates(by_policy, self._catalogue[plan.action.name], plan.action, history, now)
-        if ordered:
+        if chooser != "agents":
             return permitted
         kind = "unknown" if topology is None else topology.kind_of(plan.action.target)
         permitted = with_care_for_data(permitted, self._catalogue[plan.action.name], plan.action, kind)
@@ -261,6 +274,12 @@ class Gate:
         except ActionFailed:
             await self._register.forget(idempotency_key)
             raise
+
+
+def _chooser(proof: Certificate | Order) -> _Chooser:
+    if not isinstance(proof, Order):
+        return "agents"
+    return "person" if proof.proposal is None else "model"
 
 
 async def _check_issued(entry: Entry, certificate: Certificate | Order) -> None:

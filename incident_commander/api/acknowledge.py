@@ -23,14 +23,13 @@ from ..paging.service import Notifications
 from ..response.approvers import may_approve
 from ..response.assignment import take
 from ..response.manual import NotPossible
-from ..response.pending_approval import PendingApproval
 from ..response.people.permission import Permission
 from ..store import UnknownIncident
 from ..views.card.approval import approval_refusal
 from ..views.card.choices import Choice, offer_for
 from ..views.card.content import summary_of
 from ..views.card.html import approval_page, card_page, card_policy, refusal_page
-from ..views.operator import approval_row
+from ..views.operator import ApprovalRow, approval_rows
 from .incidents import IncidentKey
 from .services import ApiServices
 
@@ -61,11 +60,11 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         upcoming = None if share.holder else await upcoming_page(database, routing, incident_id, person)
         summary = await summary_of(database, incident, upcoming, may_read=_may_read(reader, incident))
         onward: tuple[Choice, ...] = (Choice("Open incident", url),)
-        asked, refusal = await _to_approve(services, permission.identity.accounts, incident, reader, person)
+        options, refusal = await _to_approve(services, permission.identity.accounts, incident, reader, person)
         summary = replace(summary, approval_refusal=refusal)
-        if asked:
+        if options:
             if review:
-                return approval_page(summary, approval_row(asked), reader.name, url)
+                return approval_page(summary, options, reader.name, url)
             onward = (Choice("Review fix", "?review=true"), *onward)
         elif summary.needs_approval and not reader.name and not refusal:
             onward = (Choice("Sign in to approve", f"{url}?approve"), *onward)
@@ -132,21 +131,22 @@ def _share(paging: PagingPlan, responder: Responder, *, all_teams: bool) -> Shar
 
 async def _to_approve(
     services: ApiServices, accounts: Accounts, incident: Incident, reader: Operator, person: str
-) -> tuple[PendingApproval | None, str]:
-    """Return the open approval request if the reader may answer it, or else what to tell them about it.
+) -> tuple[tuple[ApprovalRow, ...], str]:
+    """Return the options of the open approval request that the reader may answer, or else what to tell them about it.
 
     The approval's own route checks again.
     """
     is_waiting = incident.status == "awaiting_approval"
     asked = await services.operations.approvals.of_incident(incident) if is_waiting else None
     if asked is None:
-        return None, ""
+        return (), ""
     may_read = _may_read(reader, incident)
-    if may_read and may_approve(reader, asked.target, asked.approvers):
-        return asked, ""
+    permitted = {each.plan for each in asked.options if may_approve(reader, each.target, each.approvers)}
+    if may_read and permitted:
+        return tuple(row for row in approval_rows(asked) if row.plan in permitted), ""
     people = services.routing.file.people if services.routing.file else {}
     account = people[person].account if person in people else ""
-    return None, await approval_refusal(accounts, asked, reader, account, may_read=may_read)
+    return (), await approval_refusal(accounts, asked, reader, account, may_read=may_read)
 
 
 def _may_read(reader: Operator, incident: Incident) -> bool:

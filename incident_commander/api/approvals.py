@@ -30,11 +30,13 @@ class ApprovalBody(BaseModel):
     """A person's answer to an approval request.
 
     Attributes:
-        plan: The digest of the plan. It ensures that people approve only the plan that they saw.
+        plan: The digest of the plan. It ensures that people approve only the plan that they saw. If the request has
+            `alternatives`, it also says which option is answered.
         reason: The reason for the answer, required for a denial. It is stored, and is shown if the same plan is
             proposed again.
         scope: If set to `class`, the approval also covers later plans that use the same action in this incident.
-        arguments: New values for arguments of the action. The agents vote on the changed plan in a new round.
+        arguments: New values for arguments of the action. The agents vote on the changed plan in a new round. The
+            arguments of a model's proposal cannot be changed, and its approval never covers a class.
         shown: The `disagreement_key` of the request that the person read. If it is given, an approval is refused if a
             model has disagreed with the agents since then.
     """

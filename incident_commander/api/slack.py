@@ -163,7 +163,7 @@ async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressRe
     if app.approvers and press.user_id not in app.approvers:
         return PressResult(answered=False, outcome="You may not answer: you are not in IC_SLACK_APPROVERS.")
     try:
-        return PressResult(answered=True, outcome=await _apply(services, press))
+        return PressResult(answered=True, outcome=await _apply(services, app, press))
     except UnknownIncident:
         return PressResult(
             answered=False, outcome="This incident is unknown here; the message is from another installation."
@@ -176,7 +176,7 @@ async def _answer(services: ApiServices, app: SlackApp, press: Press) -> PressRe
         return PressResult(answered=False, outcome=f"Not answered: {refusal}.")
 
 
-async def _apply(services: ApiServices, press: Press) -> str:
+async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
     reason = reason_of(press.reason, required=press.pressed in ("deny", "close"))
     routing = services.routing
     responder = Responder.recognised(
@@ -201,6 +201,7 @@ async def _apply(services: ApiServices, press: Press) -> str:
         "class" if press.pressed == "approve_class" else "plan",
         shown=press.shown,
         responder=responder,
+        may_answer_proposal=bool(app.approvers),
     )
     return f"{'Denied' if denied else 'Approved'} by {press.by}."
 

@@ -24,6 +24,8 @@ from ..response.manual import ManualControl
 from ..response.people.action_items import ActionItems
 from ..response.people.assignees import Assignees
 from ..response.people.orders import Orders
+from ..response.proposals.answers import ProposalAnswers
+from ..response.proposals.permission import ProposalPermission
 from ..response.slack.questions import SlackAsking
 from ..risks.service import RiskService
 from ..views.conversations import Conversations
@@ -51,11 +53,13 @@ def build_operations(
     settings, database, lifecycle, stages = base.settings, base.database, response.lifecycle, response.stages
     routing, connections, model = environments.routing, environments.connections, models.live
     manual = ManualControl(database, lifecycle.answer_approval, timedelta(minutes=settings.close_silence_minutes))
-    approvals = Approvals(database, base.catalogue, lifecycle.answer_approval, routing)
+    proposals = ProposalAnswers(database, ProposalPermission(database, environments, stages.gate))
+    approvals = Approvals(database, base.catalogue, lifecycle.answer_approval, routing, proposals)
     api = settings.backend_url.rstrip("/")
     notifications = Notifications(database, routing, base.page, api=api, routes_file=settings.notify_file)
     slack = slack_of(settings)
-    asking = SlackAsking(database, approvals.pending, slack, base.page) if slack else None
+    offers = bool(settings.slack_approvers)
+    asking = SlackAsking(database, approvals.pending, slack, base.page, offers_proposals=offers) if slack else None
     changes = Changes(database, settings)
     parts = (base.analysts, asking, connections, response.queues, model, notifications)
     risks = RiskService(

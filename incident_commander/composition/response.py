@@ -24,6 +24,8 @@ from ..response.follow_up import FollowUp
 from ..response.learning.service import Learning
 from ..response.lifecycle import Lifecycle
 from ..response.memory import LocalMemory
+from ..response.proposals.permission import ProposalPermission
+from ..response.proposals.requests import ProposalRequests
 from ..response.quarantine import Quarantine
 from ..response.recheck import Recheck
 from ..response.same_cause import SameCause
@@ -75,7 +77,11 @@ def build_response(base: Foundation, environments: AllEnvironments, models: Mode
     stages = replace(stages, read_elsewhere=dispatcher.read)
     drive = PracticeDriver(database, environments.company).drive
     lifecycle = Lifecycle(database, environments, stages, drive, workflows, waiting, partial(paced, database))
-    follow_up = FollowUp(database, lifecycle.take_turn, changed=Recheck(stages, environments).change)
+    proposals = ProposalRequests(
+        database, ProposalPermission(database, environments, stages.gate), stages.approval_wait
+    )
+    recheck = Recheck(stages, environments)
+    follow_up = FollowUp(database, lifecycle.take_turn, changed=recheck.change, update_proposals=proposals.update)
     queues = consumers(settings, intake)
     return Response(intake, queues, stages, lifecycle, dispatcher, follow_up, memory, learning, assessor, exports)
 

@@ -64,6 +64,7 @@ EventKind = Literal[
     "authorisation.decided",
     "approval.requested",
     "approval.answered",
+    "proposal.refused",
     "checks.registered",
     "action.requested",
     "action.received",

@@ -125,6 +125,7 @@ class Order(Value):
         signature: The signature of the bytes in `signed`. It is made with the installation's key after the person has
             been authenticated.
         round: The only round in which the order may run. It is 0 until the response workflow has accepted the order.
+        proposal: The number of the model's investigation that proposed the plan, or None if the person chose it.
     """
 
     incident_id: IncidentId
@@ -135,6 +136,7 @@ class Order(Value):
     expires_at: UtcDatetime
     signature: str = ""
     round: int = 0
+    proposal: int | None = Field(default=None, exclude_if=lambda number: number is None)
 
     @property
     def signed(self) -> bytes:

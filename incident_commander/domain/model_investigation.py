@@ -12,7 +12,7 @@ from pydantic import Field
 from .base import ServiceName, UtcDatetime, Value
 from .event import Event, EventKind
 from .findings import FaultKind
-from .plan import Action, Plan
+from .plan import Action, AgentOpinion, Plan
 from .usage import Usage
 
 MODEL_EVENTS: tuple[EventKind, ...] = ("model.started", "model.step", "model.finished")
@@ -111,12 +111,14 @@ class ModelFix(Value):
         reason: Why the model expects the action to help, in its own words.
         evidence: The cited metrics, object states or changes that show the fault in the action's target.
         withheld: Why the action is not proposed, in our own words. It is empty if the action is proposed.
+        opinions: What each agent thinks of the plan. It is empty if the plan is withheld, and in a practice incident.
     """
 
     plan: Plan
     reason: str = ""
     evidence: tuple[Citation, ...] = ()
     withheld: str = ""
+    opinions: tuple[AgentOpinion, ...] = Field(default=(), exclude_if=lambda opinions: not opinions)
 
 
 class Step(Value):

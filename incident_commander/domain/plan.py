@@ -4,6 +4,7 @@ from typing import Literal, Self
 
 from pydantic import Field, model_validator
 
+from .ballot import Voter
 from .base import Digest, ServiceName, UtcDatetime, Value
 from .findings import Cure, FaultKind
 from .provenance import Provenance
@@ -38,6 +39,21 @@ class Action(Value):
     name: ActionName
     target: ServiceName
     arguments: dict[str, Argument] = {}
+
+
+def is_same_step(one: Action | None, other: Action | None) -> bool:
+    """Return whether two actions have the same name, target and setting, whatever their values."""
+    if one is None or other is None:
+        return False
+    is_same_setting = all(one.arguments.get(key) == other.arguments.get(key) for key in ("resource", "setting"))
+    return (one.name, one.target) == (other.name, other.target) and is_same_setting
+
+
+def is_same_fix(one: Action | None, other: Action | None) -> bool:
+    """Return whether two actions differ at most in an amount. Rollbacks of two releases, for example, differ more."""
+    if one is None or other is None or not is_same_step(one, other):
+        return False
+    return all(other.arguments.get(key) == value for key, value in one.arguments.items() if isinstance(value, str))
 
 
 class WatchedWorkload(Value):
@@ -202,17 +218,42 @@ class Authorisation(Value):
     names_risks: bool = Field(default=False, exclude_if=lambda names: not names)
 
 
+class AgentOpinion(Value):
+    """What one agent thinks of a model's proposal, judging by its own evidence. It is not a vote."""
+
+    agent: Voter
+    stance: Literal["supports", "objects", "abstains"]
+    reason: str
+
+
+class Proposal(Value):
+    """A fix that a language model proposes, as it is shown to an approver. It has none of the model's words.
+
+    Attributes:
+        number: The number of the model's investigation.
+        approvers, irreversible: As in the `Authorisation` that applied when approval was requested.
+    """
+
+    number: int
+    plan: Plan
+    opinions: tuple[AgentOpinion, ...] = ()
+    approvers: tuple[str, ...] = ()
+    irreversible: bool = False
+
+
 class ApprovalRequest(Value):
     """A request for a person to approve a plan. This is the payload of `approval.requested`.
 
     Attributes:
         reason: Why a person must approve the plan.
         expires_at: When the request expires if nobody answers.
+        proposal: The model's proposal, or None if the agents voted for the plan.
     """
 
     plan: Digest
     expires_at: UtcDatetime
     reason: str = ""
+    proposal: Proposal | None = Field(default=None, exclude_if=lambda proposal: proposal is None)
 
 
 class ApprovalAnswer(Value):
@@ -226,6 +267,7 @@ class ApprovalAnswer(Value):
         arguments: The action's arguments if the person changed them, and None otherwise.
         expires_at: When the approval expires if it has not been used. None if it is used immediately.
         despite: The key of the model's disagreeing conclusion that was shown with the request, or an empty string.
+        proposal: The number of the model's investigation that proposed the plan, or None for a plan of the agents.
     """
 
     answer: Literal["approved", "denied", "expired"]
@@ -238,3 +280,4 @@ class ApprovalAnswer(Value):
     arguments: dict[str, Argument] | None = None
     expires_at: UtcDatetime | None = None
     despite: str = Field(default="", exclude_if=lambda key: not key)
+    proposal: int | None = Field(default=None, exclude_if=lambda number: number is None)

@@ -24,7 +24,8 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
   incidents, the last two are events of the installation. A practice incident holds its own `agent.quarantined` events.
 - `round.opened`: Round; `plan.edited`: `{plan: Plan, edited: Digest, by, reason}`
 - `authorisation.decided`: `{plan: Digest, authorisation: Authorisation}`;
-  `approval.requested`: ApprovalRequest; `approval.answered`: ApprovalAnswer
+  `approval.requested`: ApprovalRequest; `approval.answered`: ApprovalAnswer;
+  `proposal.refused`: `{plan: Digest, fix, reason}`, where `fix` describes the action
 - `checks.registered`: `{plan: Digest, checks: [Check], before: [float | null]}`, where `before` holds each metric's
   value just before the action; `check.judged`: CheckOutcome
 - `action.requested`: `{plan: Digest, action: Action, idempotency_key}`, `rollback.requested`: the same with `reason`;
@@ -308,6 +309,11 @@ class IncidentRecord:
         order = Order.model_validate(last.payload) if last and last.kind == "order.given" else None
         return order if order and now < order.expires_at else None
 
+    @property
+    def is_between_investigations(self) -> bool:
+        """Whether the newest investigation has sent its closing update, so that it neither asks nor acts any more."""
+        return self.newest_investigation.stage_event("stage.finished", "communicate") is not None
+
     def is_acting(self, now: datetime) -> bool:
         """Return whether an action has been ordered, is running, or is being verified."""
         newest = self.newest_investigation
@@ -347,12 +353,13 @@ class IncidentRecord:
         return self.plan(tally.certificate.plan_digest)
 
     def plan(self, digest: Digest) -> Plan | None:
-        """Return the candidate plan with the given digest, from any of the incident's investigations."""
+        """Return the plan with the given digest: a candidate of any investigation, or a model's requested proposal."""
         return self._plans_by_digest.get(digest)
 
     @cached_property
     def _plans_by_digest(self) -> dict[Digest, Plan]:
-        return {plan.digest: plan for plan in self.all_plans}
+        proposed = (each.proposal.plan for each in self._requests if each.proposal)
+        return {plan.digest: plan for plan in (*self.all_plans, *proposed)}
 
     @property
     def authorisation(self) -> Authorisation | None:
@@ -382,8 +389,12 @@ class IncidentRecord:
 
     @property
     def request(self) -> ApprovalRequest | None:
-        """The newest approval request, answered or not."""
-        return self._value(ApprovalRequest, "approval.requested")
+        """The newest request to approve a plan of the agents, answered or not. See also `approval_options.py`."""
+        return next((each for each in reversed(self._requests) if each.proposal is None), None)
+
+    @cached_property
+    def _requests(self) -> tuple[ApprovalRequest, ...]:
+        return tuple(ApprovalRequest.model_validate(event.payload) for event in self.of_kind("approval.requested"))
 
     @property
     def checks(self) -> tuple[Check, ...]:

@@ -6,6 +6,7 @@ from datetime import datetime
 from urllib.parse import quote
 
 from ..domain.alert import SEVERITIES, URGENT, Alert, Severity
+from ..domain.approval_options import shown_options
 from ..domain.attempts import attempts
 from ..domain.event import PAGER, Event
 from ..domain.findings import Defect, Diagnosis
@@ -25,6 +26,7 @@ from ..domain.texts.fault_texts import fault_text
 from ..domain.texts.messages import some_of
 from ..domain.texts.missing_data import missing_data
 from ..domain.texts.model_texts import opinion_text
+from ..domain.texts.proposal_texts import options_text
 from ..domain.texts.stored_reasons import current_question
 from ..domain.texts.wording import minutes, one_line
 from ..ingest.titles import is_about
@@ -357,9 +359,10 @@ def next_step(record: IncidentRecord) -> str:
     phase, incident = phase_of(record), record.incident
     if phase in ("fixed", "over"):
         return "Nothing is needed from you."
-    if phase == "needs_approval" and record.request is not None:
-        until = f"{record.request.expires_at:%d %b %H:%M} UTC" + (", real time" if incident.traits.simulated else "")
-        return f"Approve or deny: {text.plan_text(record.plan(record.request.plan))} (until {until})"
+    if options := shown_options(record):
+        expires_at = min(each.request.expires_at for each in options)
+        until = f"{expires_at:%d %b %H:%M} UTC" + (", real time" if incident.traits.simulated else "")
+        return f"Approve or deny: {options_text(options)} (until {until})"
     if phase != "needs_person":
         has_begun = incident.stage is not None or record.diagnosis is not None
         state = "The agents are working on it." if has_begun else "The investigation has not started yet."

@@ -7,9 +7,10 @@ from typing import Literal
 
 from ..actions.authority import covers
 from ..actions.catalogue import Catalogue
+from ..domain.approval_options import Option, agents_option, open_options, shown_options
 from ..domain.base import Digest, IncidentId
 from ..domain.incident import Incident
-from ..domain.plan import ApprovalAnswer, Argument, Plan
+from ..domain.plan import ApprovalAnswer, Argument, Plan, Proposal, is_same_fix
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..paging.decisions.teams import Responder, share_of
@@ -18,7 +19,8 @@ from ..store import Database, Unit
 from ..store.manual_changes import NotPossible
 from .assignment import take
 from .authorisation import is_about
-from .pending_approval import PendingApproval, pending_approval
+from .pending_approval import PendingApproval, pending_approval, warning_key
+from .proposals.answers import ProposalAnswers
 from .stage_context import load_record
 
 APPROVAL_LIFE = timedelta(minutes=15)
@@ -84,7 +86,9 @@ class Approvals:
         catalogue: Catalogue,
         deliver: Callable[[IncidentId, ApprovalAnswer], Awaitable[None]],
         routing: Routing | None = None,
+        proposals: ProposalAnswers | None = None,
     ) -> None:
+        self._proposals = proposals
         self._routing = routing or Routing(())
         self._database = database
         self._catalogue = catalogue
@@ -115,11 +119,14 @@ class Approvals:
         arguments: dict[str, Argument] | None = None,
         shown: str | None = None,
         responder: Responder | None = None,
+        may_answer_proposal: bool = True,
     ) -> None:
         """Deliver a person's answer durably. A duplicate answer has no effect, even if another person sends it.
 
         `shown` is the `disagreement_key` of the request that the person saw. None stands for the current request.
         An approval also acknowledges the part of the incident that belongs to `responder`, unless somebody has done so.
+        An approval of a model's proposal never covers a class. `may_answer_proposal` is False if the answer comes
+        from a Slack channel in which everybody can press the buttons.
 
         Raises:
             UnknownIncident: There is no such incident.
@@ -127,39 +134,16 @@ class Approvals:
             NotPermitted: The policy does not allow this person to answer.
             OutOfBounds: The catalogue does not allow these arguments.
         """
-        record = await load_record(self._database, incident_id)
-        request = record.request
-        if record.incident.status != "awaiting_approval" or request is None:
-            given_already = record.approvals[-1] if record.approvals and request and request.plan == plan else None
-            if given_already is None:
-                raise NotAwaiting(
-                    f"incident {incident_id!r} is not waiting for approval: it is {text.words(record.incident.status)}"
-                )
-            if given_already.answer == answer:
-                return
-            raise NotAwaiting(
-                f"the approval request for plan {plan[:12]} of incident {incident_id!r} is closed: "
-                f"{given_already.answer} by {given_already.by} at {text.date_time(given_already.answered_at)}"
-            )
-        asked = record.plan(request.plan)
-        if request.plan != plan or asked is None:
-            raise NotAwaiting(
-                f"incident {incident_id!r} needs approval for plan {request.plan}, not {plan}; reload the request"
-            )
-        now = datetime.now(UTC)
-        if request.expires_at <= now:
-            raise NotAwaiting(
-                f"the approval request for plan {plan[:12]} of incident {incident_id!r} expired at "
-                f"{text.date_time(request.expires_at)}; handle the incident manually"
-            )
-        permitted = record.authorisation.approvers if record.authorisation else ()
-        if permitted and by not in permitted:
-            raise NotPermitted(
-                f"{by!r} is not an approver for incident {incident_id!r}; ask one of: {', '.join(permitted)}"
-            )
-        despite = opinion.key if (opinion := record.disagreement) else ""
+        record, now = await load_record(self._database, incident_id), datetime.now(UTC)
+        option = next((each for each in open_options(record) if each.request.plan == plan), None)
+        if option is None:
+            _check_repeated(record, plan, answer)
+            return
+        _check_answerable(record, option, by, now, may_answer_proposal=may_answer_proposal)
+        despite = warning_key(record, option)
         if answer == "approved" and despite and shown not in (None, despite):
-            raise NotAwaiting("the model has disagreed with the agents since this request; answer the newer request")
+            changed = "investigated again" if option.proposal else "disagreed with the agents"
+            raise NotAwaiting(f"the model has {changed} since this request; answer the newer request")
         given = ApprovalAnswer(
             answer=answer,
             by=by,
@@ -170,10 +154,33 @@ class Approvals:
             arguments=arguments or None,
             despite=despite,
         )
-        edited(asked, given, self._catalogue)
-        await self._deliver(incident_id, given)
+        is_edited = edited(option.plan, given, self._catalogue) != option.plan
+        if option.proposal is None:
+            await self._deliver(incident_id, given)
+        elif is_edited:
+            raise NotAwaiting("the arguments of a model's proposal cannot be changed; order the action instead")
+        else:
+            await self._answer_proposal(record, option.proposal, given)
         if answer == "approved" and responder is not None:
             await self._acknowledge(record.incident, responder)
+
+    async def _answer_proposal(self, record: IncidentRecord, proposal: Proposal, given: ApprovalAnswer) -> None:
+        """Store the answer to a model's proposal, and end the agents' option if the answer settles that too."""
+        incident_id, agents = record.incident.id, agents_option(record)
+        if self._proposals is None:
+            raise NotAwaiting("this process cannot answer a model's proposal")
+        try:
+            is_stored = await self._proposals.store(record, proposal, given)
+        except NotPossible as refusal:
+            raise NotAwaiting(str(refusal)) from refusal
+        if not is_stored:
+            _check_repeated(await load_record(self._database, incident_id), proposal.plan.digest, given.answer)
+        elif given.answer == "approved":
+            reason = f"{given.by} approved the model's proposal instead"
+            ended = ApprovalAnswer(answer="expired", by=given.by, reason=reason, answered_at=given.answered_at)
+            await self._deliver(incident_id, ended)
+        elif agents is not None and is_same_fix(agents.plan.action, proposal.plan.action):
+            await self._deliver(incident_id, given.updated({"plan": agents.request.plan}))
 
     async def _acknowledge(self, incident: Incident, responder: Responder) -> None:
         services = responder.services
@@ -189,11 +196,62 @@ class Approvals:
         if await unit.practice.is_quiet(incident.practice_run):
             return None  # the simulated operator answers it
         record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
-        asked = record.plan(record.request.plan) if record.request else None
-        return pending_approval(record, self._catalogue, await _denials(unit, incident.id, asked))
+        denials = {each.request.plan: await _denials(unit, incident.id, each.plan) for each in shown_options(record)}
+        return pending_approval(record, self._catalogue, denials)
 
 
-async def _denials(unit: Unit, but: IncidentId, plan: Plan | None) -> list[str]:
+def _check_answerable(
+    record: IncidentRecord, option: Option, by: str, now: datetime, *, may_answer_proposal: bool
+) -> None:
+    """Check that an open option has not expired, and that this person may answer it."""
+    incident_id, request = record.incident.id, option.request
+    if request.expires_at <= now:
+        raise NotAwaiting(
+            f"the approval request for plan {request.plan[:12]} of incident {incident_id!r} expired at "
+            f"{text.date_time(request.expires_at)}; handle the incident manually"
+        )
+    if option.approvers and by not in option.approvers:
+        raise NotPermitted(
+            f"{by!r} is not an approver for incident {incident_id!r}; ask one of: {', '.join(option.approvers)}"
+        )
+    if option.proposal is not None and not may_answer_proposal:
+        raise NotPermitted(
+            "a model's proposal can be answered in Slack only if IC_SLACK_APPROVERS is set; use the incident's page"
+        )
+
+
+def _check_repeated(record: IncidentRecord, plan: Digest, answer: str) -> None:
+    """Check that an answer for a plan that is not open only repeats the answer that was given.
+
+    Raises:
+        NotAwaiting: It does not. The message says what became of the request.
+    """
+    incident, given = record.incident, _answer_to(record, plan)
+    if given is not None and given.answer == answer:
+        return
+    if given is not None:
+        raise NotAwaiting(
+            f"the approval request for plan {plan[:12]} of incident {incident.id!r} is closed: "
+            f"{given.answer} by {given.by} at {text.date_time(given.answered_at)}"
+        )
+    if waiting := " or ".join(each.request.plan for each in shown_options(record)):
+        raise NotAwaiting(f"incident {incident.id!r} needs approval for plan {waiting}, not {plan}; reload the request")
+    raise NotAwaiting(f"incident {incident.id!r} is not waiting for approval: it is {text.words(incident.status)}")
+
+
+def _answer_to(record: IncidentRecord, plan: Digest) -> ApprovalAnswer | None:
+    """Return the newest answer to a model's proposal or to the agents' newest request, if it was for this plan.
+
+    The answer to the agents' request has another digest if the approver changed the arguments.
+    """
+    is_agents_plan = record.request is not None and record.request.plan == plan
+    for given in reversed(record.approvals):
+        if is_agents_plan if given.proposal is None else given.plan == plan:
+            return given
+    return None
+
+
+async def _denials(unit: Unit, but: IncidentId, plan: Plan) -> list[str]:
     """Describe each denial of the same action on the same target in other incidents, newest first."""
     told: list[str] = []
     for event in await unit.ledger.recent("approval.answered", REMEMBERED_ANSWERS):
@@ -203,6 +261,6 @@ async def _denials(unit: Unit, but: IncidentId, plan: Plan | None) -> list[str]:
         other = IncidentRecord(
             await unit.incidents.get(event.incident_id), await unit.ledger.of_incident(event.incident_id)
         )
-        if plan is not None and is_about(other, answer, plan):
+        if is_about(other, answer, plan):
             told.append(f"{text.date_time(event.recorded_at)} by {answer.by}: {answer.reason}")
     return told

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from ..access import Operator
 from ..access.accounts import Accounts
+from ..domain.approval_options import shown_options
 from ..domain.base import Digest, IncidentId
 from ..domain.record import IncidentRecord
 from ..store import UnknownIncident
@@ -27,27 +28,28 @@ class Approvers:
         return whom_to_ask(self.names)
 
 
-async def approvers_for(accounts: Accounts, who: Operator, incident_id: IncidentId) -> Approvers | None:
-    """Return who can answer an incident's open approval request.
+async def approvers_for(accounts: Accounts, who: Operator, incident_id: IncidentId) -> tuple[Approvers, ...]:
+    """Return who can answer each option of an incident's open approval request.
 
-    Return None if there is no request, or if `who` must not see the names because they are not signed in or may not
-    read the incident.
+    The result is empty if there is no request, or if `who` must not see the names because they are not signed in or may
+    not read the incident.
     """
     if not who.name or not incident_id.isprintable():
-        return None
+        return ()
     try:
         async with accounts.database.read(urgent=True) as unit:
             incident = await unit.incidents.get(incident_id)
             if incident.status != "awaiting_approval" or not who.rights.has("read", incident.established_services):
-                return None
+                return ()
             record = IncidentRecord(incident, await unit.ledger.of_incident(incident_id))
     except UnknownIncident:
-        return None
-    plan = record.plan(record.request.plan) if record.request else None
-    if plan is None or plan.action is None:
-        return None
-    service, named = plan.action.target, record.authorisation.approvers if record.authorisation else ()
-    return Approvers(plan.digest, await accounts.approvers(service, named), may_approve(who, service, named))
+        return ()
+    found: list[Approvers] = []
+    for option in shown_options(record):
+        if (action := option.plan.action) is not None:
+            names = await accounts.approvers(action.target, option.approvers)
+            found.append(Approvers(option.plan.digest, names, may_approve(who, action.target, option.approvers)))
+    return tuple(found)
 
 
 def may_approve(who: Operator, service: str, named_by_policy: Sequence[str]) -> bool:

@@ -4,7 +4,7 @@ from ..actions.authority import TRUST_RULE
 from ..agents import diagnosis
 from ..domain.attempts import attempts
 from ..domain.findings import Diagnosis
-from ..domain.plan import Action, ApprovalAnswer, Authorisation, Plan
+from ..domain.plan import ApprovalAnswer, Authorisation, Plan, is_same_fix, is_same_step
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import place_text
@@ -25,11 +25,18 @@ def refusal(plan: Plan, found: Diagnosis | None, record: IncidentRecord) -> str:
         return "No action was taken, because the root cause is uncertain."
     if plan.cure is not None and not plan.checks:
         return f"Recommended action: {text.plan_text(plan)}. It was not run, because no metric could verify the result."
+    return ruled_out(plan, record)
+
+
+def ruled_out(plan: Plan, record: IncidentRecord) -> str:
+    """Return why an earlier denial or failure in this incident rules out a plan, or an empty string if none does."""
+    if plan.action is None:
+        return ""
     for answer in record.approvals:
         if answer.answer == "denied" and is_about(record, answer, plan):
             return text.full_stop(f"{answer.by} already denied this action for this incident: {answer.reason}")
     for attempt in attempts(record):
-        if attempt.unmet and _is_same_step(attempt.action, plan.action):
+        if attempt.unmet and is_same_step(attempt.action, plan.action):
             return (
                 f"This action was already tried and did not help: {text.plan_text(plan)}. "
                 f"{text.as_sentence(attempt.unmet)}"
@@ -64,14 +71,18 @@ def policy_refusal(decided: Authorisation, plan: Plan) -> str:
     return f"The action is not allowed. {text.as_sentence(decided.reason)}"
 
 
+def not_approved(answer: ApprovalAnswer) -> str:
+    """Return why an incident is escalated after a denial, or after its approval request has expired."""
+    if answer.answer == "expired":
+        return f"The approval request expired. {text.full_stop(answer.reason)}"
+    return text.full_stop(f"{answer.by} denied the action: {answer.reason}")
+
+
 def is_about(record: IncidentRecord, answer: ApprovalAnswer, plan: Plan) -> bool:
-    """Return whether an answer was about the same action, target and setting as the plan, whatever the values."""
+    """Return whether an answer was about the same action, target and setting as the plan, whatever the values.
+
+    An answer to a model's proposal is only about that fix, so a wrong proposal cannot rule out the right rollback.
+    """
     asked = record.plan(answer.plan) if answer.plan else None
-    return asked is not None and _is_same_step(asked.action, plan.action)
-
-
-def _is_same_step(one: Action | None, other: Action | None) -> bool:
-    if one is None or other is None:
-        return False
-    is_same_setting = all(one.arguments.get(key) == other.arguments.get(key) for key in ("resource", "setting"))
-    return (one.name, one.target) == (other.name, other.target) and is_same_setting
+    is_same = is_same_step if answer.proposal is None else is_same_fix
+    return asked is not None and is_same(asked.action, plan.action)

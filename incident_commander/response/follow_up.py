@@ -55,6 +55,7 @@ _log = logging.getLogger(__name__)
 
 Respond = Callable[[IncidentId, int], Awaitable[None]]
 Changed = Callable[[IncidentId], Awaitable[str]]
+UpdateProposals = Callable[[IncidentId], Awaitable[datetime | None]]
 
 
 class Due(NamedTuple):
@@ -114,11 +115,19 @@ class FollowUp:
             alert starts an investigation.
         changed: A function that describes what has changed in an incident. If nothing has changed, the function records
             the check, and the scheduled investigation is skipped. If None, no investigation is skipped.
+        update_proposals: A function that requests or ends the approval of a model's proposal, and returns when it must
+            be called again. It is called here so that it never overlaps with the start of an investigation.
     """
 
     def __init__(
-        self, database: Database, respond: Respond, longest: timedelta = timedelta.max, changed: Changed | None = None
+        self,
+        database: Database,
+        respond: Respond,
+        longest: timedelta = timedelta.max,
+        changed: Changed | None = None,
+        update_proposals: UpdateProposals | None = None,
     ) -> None:
+        self._update_proposals = update_proposals
         self._what_changed = changed
         self._longest = longest
         self._database = database
@@ -181,11 +190,21 @@ class FollowUp:
         now = self._database.now()
         self._due.pop(incident_id, None)
         self._queued.discard(incident_id)
+        proposals_due = await self._follow_proposals(incident_id, now)
         try:
             await self._follow(incident_id, now)
         except Exception:  # noqa: BLE001 - one unreadable incident must not hold up the others
             self._due[incident_id] = now + RETRY_AFTER
             _log.exception("incident=<%s> | could not be checked, trying again", incident_id)
+        if proposals_due is not None:
+            self._due[incident_id] = min(proposals_due, self._due.get(incident_id, now + LOOK_AT_ALL_EVERY))
+
+    async def _follow_proposals(self, incident_id: IncidentId, now: datetime) -> datetime | None:
+        try:
+            return await self._update_proposals(incident_id) if self._update_proposals else None
+        except Exception:  # noqa: BLE001 - a model's proposal must not hold up the agents
+            _log.exception("incident=<%s> | the model's proposal could not be checked, trying again", incident_id)
+            return now + RETRY_AFTER
 
     async def watch(self, sources: SourceGroup) -> None:
         """Request new investigations of the waiting incidents whenever a telemetry source recovers from an outage.

@@ -163,8 +163,10 @@ class Lifecycle:
         self._restarted = frozenset[str](incidents) | frozenset[str](runs)
 
     async def answer_approval(self, incident_id: IncidentId, answer: ApprovalAnswer) -> None:
-        """Send a person's answer to the investigation that is waiting for it."""
+        """Send a person's answer to the investigation that is waiting for it. Without one, nothing is sent."""
         record = await load_record(self._database, incident_id)
+        if record.is_between_investigations:
+            return
         workflow = _workflow_id(incident_id, record.investigations[-1])
         await self.engine.send(workflow, answer.model_dump_json(), topic="approval")
 
@@ -313,6 +315,8 @@ class Lifecycle:
             return await why_settled(self._database, record.incident)
         if order := record.waiting_order(datetime.now(UTC)):
             return f"{order.by} ordered a different action."
+        if record.incident.status != "awaiting_approval":
+            return "The incident no longer waits for this approval."
         async with self._database.read() as unit:
             if not record.incident.held_open and not await unit.alerts.any_firing(incident_id):
                 return "All alerts have cleared."

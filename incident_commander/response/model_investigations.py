@@ -26,6 +26,7 @@ from ..domain.usage import Usage
 from ..store import Database
 from ..store.upkeep.outage import despite_outages
 from .model_follow_up import conversation_so_far, developments, explained_services, is_wanted
+from .proposals.examination import examined
 from .stage_context import load_record
 from .suggested_actions import actions_for
 from .workers import Workers
@@ -117,6 +118,7 @@ class ModelInvestigations:
         result = begun.model_copy(
             update={"suggestions": suggestions, "conclusion": done.conclusion, "ended": done.ended}
         )
+        result = result.updated({"fix": await examined(result.fix, case, self.analysts)})
         await write("model.finished", result.model_dump(mode="json"))
 
 

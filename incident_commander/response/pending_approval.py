@@ -1,19 +1,25 @@
 """Describes an approval request for display on pages, in the REST API and in Slack."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from pydantic import Field
 
 from ..actions.catalogue import ArgumentSpec, Catalogue, ChoiceArgument, NumberArgument
 from ..agents.plan_reason import plan_reason
+from ..domain.approval_options import Option, shown_options
+from ..domain.ballot import Tally
 from ..domain.base import Digest, IncidentId, UtcDatetime, Value
 from ..domain.findings import Diagnosis
-from ..domain.plan import ActionName, Argument, Plan
+from ..domain.model_proposals import proposal_of
+from ..domain.plan import Action, ActionName, Argument, Plan, Proposal, is_same_fix
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import diagnosis_paragraph
 from ..domain.texts.model_texts import disagreement_text
+from ..domain.texts.proposal_texts import REVISED, ProposedBy, objection_texts, support_text
+
+_REVISED_KEY = "revised"
 
 
 class ArgumentField(Value):
@@ -43,6 +49,10 @@ class PendingApproval(Value):
         denied_before: Earlier denials of the same action on the same target in other incidents, newest first.
         requested_at: When approval was requested. Like `expires_at`, this is real time, not simulated time.
         simulated: Whether the request belongs to a practice incident.
+        proposed_by: Who proposed the plan. If only the model did, the plan runs as the approver's order, its arguments
+            cannot be changed, and `disagreement` also says if the model no longer proposes it.
+        objections: The agents' objections to the model's proposal.
+        alternatives: The model's proposal, if it differs from the agents' plan. It is answered with its own `plan`.
     """
 
     incident_id: IncidentId
@@ -70,28 +80,60 @@ class PendingApproval(Value):
     denied_before: tuple[str, ...] = ()
     requested_at: UtcDatetime
     expires_at: UtcDatetime
+    proposed_by: ProposedBy = "agents"
+    objections: tuple[str, ...] = Field(default=(), exclude_if=lambda objections: not objections)
+    alternatives: tuple["PendingApproval", ...] = Field(default=(), exclude_if=lambda others: not others)
+
+    @property
+    def options(self) -> tuple["PendingApproval", ...]:
+        """This option and its alternatives, oldest first, so that a new option never takes the place of an open one."""
+        return tuple(sorted((self, *self.alternatives), key=lambda each: each.requested_at))
 
 
 def pending_approval(
-    record: IncidentRecord, catalogue: Catalogue, denied_before: Sequence[str]
+    record: IncidentRecord, catalogue: Catalogue, denied_before: Mapping[Digest, Sequence[str]]
 ) -> PendingApproval | None:
-    """Return the approval request of an incident, or None if none is waiting."""
-    request, event, tally = record.request, record.latest("approval.requested"), record.tally
-    plan = record.plan(request.plan) if request else None
-    if record.incident.status != "awaiting_approval" or request is None or event is None:
-        return None
-    if plan is None or plan.action is None:
-        return None
-    supporters = tally.votes.get(plan.digest, ()) if tally else ()
-    diagnosis, undo, opinion = record.diagnosis, record.undo_of(plan), record.disagreement
-    return PendingApproval(
+    """Return the approval request of an incident, or None if none is waiting.
+
+    If it has two options, the agents' plan comes first, and the model's proposal is its alternative.
+
+    Args:
+        denied_before: The earlier denials of each option, by the digest of its plan.
+    """
+    agents_first = sorted(shown_options(record), key=lambda each: each.proposal is not None)
+    options = [
+        _described(record, each, action, catalogue, denied_before.get(each.request.plan, ()))
+        for each in agents_first
+        if (action := each.plan.action) is not None
+    ]
+    return options[0].updated({"alternatives": tuple(options[1:])}) if options else None
+
+
+def warning_key(record: IncidentRecord, option: Option) -> str:
+    """Identify what the model has since said against an option. Return an empty string if it has said nothing."""
+    if option.proposal is None:
+        return opinion.key if (opinion := record.disagreement) else ""
+    return "" if _model_proposes(record, option.plan) else _REVISED_KEY
+
+
+def _model_proposes(record: IncidentRecord, plan: Plan) -> bool:
+    """Return whether this is the fix that the model currently proposes."""
+    current = proposal_of(record.standing_investigation)
+    return current is not None and is_same_fix(current.plan.action, plan.action)
+
+
+def _described(
+    record: IncidentRecord, option: Option, action: Action, catalogue: Catalogue, denied_before: Sequence[str]
+) -> PendingApproval:
+    plan, diagnosis, undo = option.plan, record.diagnosis, record.undo_of(option.plan)
+    asked = PendingApproval(
         incident_id=record.incident.id,
         title=record.incident.title,
         severity=record.incident.severity,
         simulated=record.incident.traits.simulated,
         plan=plan.digest,
-        action=plan.action.name,
-        target=plan.action.target,
+        action=action.name,
+        target=action.target,
         text=text.plan_text(plan),
         rationale=plan_reason(plan, diagnosis),
         cause=diagnosis_paragraph(diagnosis) if diagnosis else "",
@@ -102,17 +144,45 @@ def pending_approval(
         arguments=_fields(plan, catalogue),
         checks=tuple(text.check_text(check) for check in plan.checks),
         blast_radius=_blast_radius(diagnosis),
-        reason=request.reason,
-        disagreement=disagreement_text(opinion),
-        disagreement_key=opinion.key if opinion else "",
-        approvers=record.authorisation.approvers if record.authorisation else (),
-        votes=f"{len(supporters)} of {tally.certificate.rule.n} agents agree: {', '.join(supporters)}"
-        if tally and tally.certificate
-        else "",
+        reason=option.request.reason,
+        disagreement=disagreement_text(record.disagreement),
+        disagreement_key=warning_key(record, option),
+        approvers=option.approvers,
+        votes=_votes(record.tally, plan),
         denied_before=tuple(denied_before),
-        requested_at=event.recorded_at,
-        expires_at=request.expires_at,
+        requested_at=option.requested_at,
+        expires_at=option.request.expires_at,
+        proposed_by="both" if _model_proposes(record, plan) else "agents",
     )
+    return _as_proposal(asked, option.proposal, diagnosis) if option.proposal else asked
+
+
+def _as_proposal(asked: PendingApproval, proposal: Proposal, diagnosis: Diagnosis | None) -> PendingApproval:
+    """Replace what a request says about the agents' plan with the facts of a model's proposal."""
+    cause = diagnosis.cause if diagnosis else None
+    is_irreversible = asked.irreversible or proposal.irreversible
+    return asked.updated(
+        {
+            "proposed_by": "model",
+            "rationale": plan_reason(proposal.plan, None),
+            "cause": "",
+            "defect": "",
+            "undo": "" if is_irreversible else asked.undo,
+            "irreversible": is_irreversible,
+            "arguments": (),
+            "blast_radius": asked.blast_radius if cause and cause.service == asked.target else "",
+            "disagreement": REVISED if asked.disagreement_key else asked.disagreement,
+            "votes": support_text(proposal.opinions),
+            "objections": objection_texts(proposal.opinions),
+        }
+    )
+
+
+def _votes(tally: Tally | None, plan: Plan) -> str:
+    if tally is None or tally.certificate is None:
+        return ""
+    supporters = tally.votes.get(plan.digest, ())
+    return f"{len(supporters)} of {tally.certificate.rule.n} agents agree: {', '.join(supporters)}"
 
 
 def _blast_radius(diagnosis: Diagnosis | None) -> str:

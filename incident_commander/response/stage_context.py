@@ -9,6 +9,7 @@ from typing import Literal
 from pydantic import TypeAdapter
 
 from ..domain.alert import Alert
+from ..domain.approval_options import model_option
 from ..domain.ballot import Certificate
 from ..domain.base import IncidentId, JsonObject, Value
 from ..domain.event import Event, EventKind, NewEvent
@@ -75,7 +76,7 @@ class StageContext:
         self._database = database
         self._drafted: list[NewEvent] = []
         self._counts: dict[str, int] = {}
-        self._status: tuple[IncidentStatus, str] | None = None
+        self._status: tuple[IncidentStatus, ReasonCode] | None = None
         self._until_clear = False
         self._verdict: Verdict | None = None
         self._certified: tuple[Certificate, Plan] | None = None
@@ -135,7 +136,7 @@ class StageContext:
         """
         self._until_clear = when_clear
         if status != self.incident.status or (status == "escalated" and reason != self.record.status_reason):
-            self._status = (status, reason)
+            self._status = (status, code)
             change: dict[str, object] = {"from": self.incident.status, "to": status, "reason": reason}
             change |= CodedReason(code).fields()
             await self.note("incident.status_changed", "response", change, name=status)
@@ -210,8 +211,7 @@ class StageContext:
         if self._status is not None:
             if self._until_clear and await unit.alerts.any_firing(incident.id):
                 raise StillFiring(f"an alert of {incident.id!r} began to fire before it could be {self._status[0]}")
-            if incident.traits.staffed and incident.ended_at is not None:
-                # A person closed it while the stage ran: that takes precedence, and the stage's change is dropped.
+            if await _keeps_status(unit, incident, *self._status):
                 self._drafted = [event for event in self._drafted if event.kind != "incident.status_changed"]
             else:
                 changes["status"] = self._status[0]
@@ -226,6 +226,18 @@ class StageContext:
         self._drafted.clear()
         self._status = None
         return updated, written
+
+
+async def _keeps_status(unit: Unit, incident: Incident, wanted: IncidentStatus, code: ReasonCode) -> bool:
+    """Return whether a stage's change of status is dropped.
+
+    It is dropped if a person closed the incident while the stage ran. An incident is also not escalated while a model's
+    proposal can still be approved, unless the response itself has failed.
+    """
+    if incident.traits.staffed and incident.ended_at is not None:
+        return True
+    gives_up_waiting = incident.status == "awaiting_approval" and wanted == "escalated" and code != "response_failed"
+    return gives_up_waiting and model_option(await record_in(unit, incident.id)) is not None
 
 
 def is_end(status: IncidentStatus, incident: Incident) -> bool:
@@ -266,8 +278,12 @@ async def load_record(database: Database, incident_id: IncidentId) -> IncidentRe
         UnknownIncident: No incident has this id.
     """
     async with database.read() as unit:
-        incident = await unit.incidents.get(incident_id)
-        return IncidentRecord(incident, await unit.ledger.of_incident(incident_id))
+        return await record_in(unit, incident_id)
+
+
+async def record_in(unit: Unit, incident_id: IncidentId) -> IncidentRecord:
+    """Read an incident with all its events in an open transaction. Raises UnknownIncident."""
+    return IncidentRecord(await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id))
 
 
 def _as_json(payload: dict[str, object]) -> JsonObject:

@@ -35,7 +35,7 @@ from .actions import act, roll_back
 from .agent_runs import ask, note_votes
 from .ai_advisor import AiAdvisor, drafted
 from .approvals import bound, edited, given_before
-from .authorisation import no_cure, policy_refusal, refusal
+from .authorisation import no_cure, not_approved, policy_refusal, refusal
 from .ending import RESPONSE_FAILED, how_it_ended
 from .faults import Faults
 from .last_check import conditions_of, note_check, note_investigation
@@ -245,7 +245,9 @@ class Stages:
         if await self._is_over(context):
             return "stop"
         if isinstance(proof, Order):
-            decided = await self.gate.decide(context.incident, plan, context.environment, ordered=True)
+            decided = await self.gate.decide(
+                context.incident, plan, context.environment, ordered=True, proposed=proof.proposal is not None
+            )
             await context.note("authorisation.decided", "policy", {"plan": plan.digest, "authorisation": decided})
             return await _escalate(context, why) if (why := order_refusal(decided, proof)) else "go_on"
         if refused := self._refusal(context, plan):
@@ -283,7 +285,7 @@ class Stages:
             if order := context.record.waiting_order(now):
                 await context.set_status("open", f"{order.by} ordered an action.")
                 return "stop"
-            return await _escalate(context, _not_approved(answer))
+            return await _escalate(context, not_approved(answer))
         await context.set_status("open", f"Approved by {answer.by}.")
         wanted = edited(plan, answer, self.catalogue)
         if wanted != plan:
@@ -310,6 +312,8 @@ class Stages:
         unprovable = await register_checks(context, plan)
         if unprovable:
             return await _escalate(context, f"No action was taken. {unprovable}")
+        if context.incident.status == "awaiting_approval":
+            await context.set_status("open", "The agents are running their own fix, so the model's is withdrawn.")
         await context.note(
             "action.requested", "response", {"plan": plan.digest, "action": plan.action, "idempotency_key": key}
         )
@@ -559,12 +563,6 @@ async def _open_round(
     opened = Round(round=context.round + 1, why=why, candidates=candidates, reason=reason)
     await context.note("round.opened", "response", opened)
     return "again"
-
-
-def _not_approved(answer: ApprovalAnswer) -> str:
-    if answer.answer == "expired":
-        return f"The approval request expired. {text.full_stop(answer.reason)}"
-    return text.full_stop(f"{answer.by} denied the action: {answer.reason}")
 
 
 def _decided(context: StageContext) -> tuple[Plan, Certificate | Order]:

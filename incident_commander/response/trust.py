@@ -29,13 +29,14 @@ class Trust:
     async def verified(self, record: IncidentRecord) -> TrustChange | None:
         """Count a success towards an action's trust level.
 
-        The success counts only if a person approved the executed plan unchanged and the incident is resolved.
+        The success counts only if a person approved the executed plan unchanged and the incident is resolved. A fix
+        that a model proposed never counts.
         """
         plan, approval = record.chosen, record.approval
         if record.incident.status != "resolved" or plan is None or plan.action is None or approval is None:
             return None
         edited = any(event.payload["edited"] != plan.digest for event in record.of_kind("plan.edited"))
-        if approval.answer != "approved" or approval.plan != plan.digest or edited:
+        if approval.answer != "approved" or approval.plan != plan.digest or edited or approval.proposal is not None:
             return None
         async with self._database.write() as unit:
             return await self._ladder.agreed(

@@ -10,6 +10,7 @@ from ..domain.fault import VoterFault
 from ..domain.operator import KillSwitch, TrustChange, TrustRow
 from ..domain.plan import TRUST_LEVELS, TrustLevel
 from ..domain.texts import wording as text
+from ..domain.texts.proposal_texts import source_text
 from ..response.pending_approval import ArgumentField, PendingApproval
 from .decision import side_effect
 
@@ -39,7 +40,12 @@ class ArgumentRow(Value):
 
 
 class ApprovalRow(Value):
-    """A pending approval request, with the details that an approver needs. Times are wall-clock times in UTC."""
+    """A pending approval request, with the details that an approver needs. Times are wall-clock times in UTC.
+
+    Attributes:
+        source: Who proposed the plan. It is empty if only the agents have proposed one.
+        is_proposal: Whether only a model proposed the plan.
+    """
 
     incident_id: str
     title: str
@@ -64,6 +70,9 @@ class ApprovalRow(Value):
     agreement: str
     disagreement: str = ""
     disagreement_key: str = ""
+    source: str = ""
+    is_proposal: bool = False
+    objections: tuple[str, ...] = ()
 
 
 class KillSwitchView(Value):
@@ -119,8 +128,13 @@ class QuarantineRow(Value):
     incident: str
 
 
-def approval_row(asked: PendingApproval) -> ApprovalRow:
-    """Return an approval request, formatted for display. Its warnings move to `effect`, which is always in view."""
+def approval_rows(asked: PendingApproval) -> tuple[ApprovalRow, ...]:
+    """Return a row for each option of an approval request, oldest first."""
+    return tuple(approval_row(each, has_alternative=bool(asked.alternatives)) for each in asked.options)
+
+
+def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> ApprovalRow:
+    """Return one option, formatted for display. Its warnings move to `effect`, which is always in view."""
     warnings = " ".join(asked.warnings)
     return ApprovalRow(
         effect=f"{warnings} {side_effect(asked.action, asked.target)}".strip(),
@@ -135,7 +149,10 @@ def approval_row(asked: PendingApproval) -> ApprovalRow:
         rationale=asked.rationale.removesuffix(warnings).strip(),
         undo=asked.undo,
         irreversible=asked.irreversible,
-        may_cover_class=asked.action != "restore_setting",
+        may_cover_class=asked.action != "restore_setting" and asked.proposed_by != "model",
+        source=source_text(asked.proposed_by, has_alternative=has_alternative),
+        is_proposal=asked.proposed_by == "model",
+        objections=asked.objections,
         arguments=tuple(_argument(field) for field in asked.arguments),
         checks=asked.checks,
         blast_radius=asked.blast_radius or "Unknown",

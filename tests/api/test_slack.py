@@ -26,6 +26,9 @@ from .served import api_over, assert_refused, client_of
 
 pytestmark = pytest.mark.loopback
 
+ANYBODY = {"shown": "", "responder": ANY, "may_answer_proposal": False}
+"""How an answer is passed on if IC_SLACK_APPROVERS is not set."""
+
 
 @pytest.fixture
 def theirs() -> Iterator[LoopbackSlack]:
@@ -67,9 +70,7 @@ async def test_a_pressed_button_answers_in_the_name_of_who_pressed_and_the_messa
     heard = await channel.press("approve", "looks right")
     assert heard == {"answered": True, "outcome": "Approved by grace (Slack U012ABCDE)."}
     assert channel.operations.acts == [
-        call.approvals.answer(
-            "inc-1", PLAN, "approved", "grace (Slack U012ABCDE)", "looks right", "plan", shown="", responder=ANY
-        )
+        call.approvals.answer("inc-1", PLAN, "approved", "grace (Slack U012ABCDE)", "looks right", "plan", **ANYBODY)
     ]
     assert channel.slack.replies == [{"replace_original": True, "text": "Approved by grace (Slack U012ABCDE)."}]
 
@@ -77,9 +78,7 @@ async def test_a_pressed_button_answers_in_the_name_of_who_pressed_and_the_messa
 async def test_the_class_is_approved_by_its_own_button(channel: Channel) -> None:
     await channel.press("approve_class")
     assert channel.operations.acts == [
-        call.approvals.answer(
-            "inc-1", PLAN, "approved", "grace (Slack U012ABCDE)", "", "class", shown="", responder=ANY
-        )
+        call.approvals.answer("inc-1", PLAN, "approved", "grace (Slack U012ABCDE)", "", "class", **ANYBODY)
     ]
 
 
@@ -93,7 +92,7 @@ async def test_a_denial_without_a_reason_is_asked_for_one_and_counts_with_it(cha
     assert (await channel.press("deny", "not during the sale"))["answered"] is True
     assert channel.operations.acts == [
         call.approvals.answer(
-            "inc-1", PLAN, "denied", "grace (Slack U012ABCDE)", "not during the sale", "plan", shown="", responder=ANY
+            "inc-1", PLAN, "denied", "grace (Slack U012ABCDE)", "not during the sale", "plan", **ANYBODY
         )
     ]
 

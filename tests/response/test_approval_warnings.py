@@ -14,9 +14,9 @@ WARNING = "Terraform manages core-db and may undo a manual fix."
 def test_the_api_slack_and_the_row_of_the_page_and_the_card_show_a_warning(monkeypatch):
     record = awaiting_approval().record
     plan = record.plan(record.request.plan)
-    assert "warnings" not in pending_approval(record, load_catalogue(), ()).model_dump()
+    assert "warnings" not in pending_approval(record, load_catalogue(), {}).model_dump()
     monkeypatch.setattr(IncidentRecord, "plan", lambda *_: plan.updated({"warnings": (WARNING,)}))
-    asked = pending_approval(record, load_catalogue(), ())
+    asked = pending_approval(record, load_catalogue(), {})
     row = approval_row(asked)
     assert asked.model_dump()["rationale"].endswith(WARNING)
     assert WARNING in str(question(asked, "https://ic.example/ops"))

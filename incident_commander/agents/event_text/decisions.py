@@ -53,7 +53,6 @@ def about_action(event: Event) -> EventText | None:
     """Describe an event about approving, running or verifying an action. Return None for any other event."""
     payload = event.payload
     reason = reason_of(event)
-    by = text_field(payload, "by")
     match event.kind:
         case "authorisation.decided":
             decided = Authorisation.model_validate(payload["authorisation"])
@@ -63,12 +62,9 @@ def about_action(event: Event) -> EventText | None:
             # Its deadline is on the wall clock if a person answers, and else on the simulated one.
             return EventText("Approval requested", tone="warn")
         case "approval.requested":
-            expires_at = ApprovalRequest.model_validate(payload).expires_at
-            return EventText("Approval requested", f"Expires {text.date_time(expires_at)} UTC", "warn")
+            return _approval_requested(ApprovalRequest.model_validate(payload))
         case "approval.answered":
-            answer = ApprovalAnswer.model_validate(payload).answer
-            title = "Approval expired" if answer == "expired" else f"{text.sentence(answer)} by {by}"
-            return EventText(title, reason, "good" if answer == "approved" else "warn")
+            return _approval_answered(ApprovalAnswer.model_validate(payload), reason)
         case "checks.registered":
             return EventText(f"{text.counted(len(list_field(payload, 'checks')), 'check')} defined to verify the fix")
         case "action.requested" | "rollback.requested":
@@ -78,6 +74,17 @@ def about_action(event: Event) -> EventText | None:
         case "check.judged":
             return _check_judged(CheckOutcome.model_validate(payload))
     return None
+
+
+def _approval_requested(request: ApprovalRequest) -> EventText:
+    what = f" for the model's proposal: {text.plan_text(request.proposal.plan)}" if request.proposal else ""
+    return EventText(f"Approval requested{what}", f"Expires {text.date_time(request.expires_at)} UTC", "warn")
+
+
+def _approval_answered(given: ApprovalAnswer, reason: str) -> EventText:
+    title = "Approval expired" if given.answer == "expired" else f"{text.sentence(given.answer)} by {given.by}"
+    what = "" if given.proposal is None else " (the model's proposal)"
+    return EventText(title + what, reason, "good" if given.answer == "approved" else "warn")
 
 
 def _round_opened(event: Event, reason: str) -> EventText:

@@ -146,9 +146,10 @@ class RequestGate:
             if route != _APPROVAL:
                 raise
             found = await approvers_for(self._identity.accounts, who, request.path_params["incident_id"])
-            if found is None or found.may_answer:
+            refused = next((each for each in found if not each.may_answer), None)
+            if refused is None:
                 raise
-            raise Forbidden(f"{refusal}. {found.advice}") from refusal
+            raise Forbidden(f"{refusal}. {refused.advice}") from refusal
 
     async def _caller(self, request: Request, rule: Rule) -> Operator:
         if (rule.needs, None) not in self._identity.nobody.rights.held:

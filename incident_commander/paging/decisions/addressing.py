@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
 from ...domain.alert import URGENT, Severity
+from ...domain.approval_options import OPTION_EVENTS
 from ...domain.event import EventKind
 from ...domain.incident import Incident
 from ...domain.model_opinion import ModelOpinion
@@ -123,7 +124,11 @@ def model_envelopes(
 
 async def recent_record(unit: Unit, incident: Incident) -> IncidentRecord:
     """Return an incident with the recent events that its messages depend on."""
-    return IncidentRecord(incident, (await unit.ledger.newest_of(incident.id, _KINDS, NEWEST_EVENTS))[::-1])
+    events = await unit.ledger.newest_of(incident.id, _KINDS, NEWEST_EVENTS)
+    if incident.status == "awaiting_approval":  # a model's proposal can stay open during many investigations
+        events += await unit.ledger.newest_of(incident.id, OPTION_EVENTS, NEWEST_EVENTS)
+    by_sequence = {each.sequence: each for each in events}
+    return IncidentRecord(incident, tuple(by_sequence[each] for each in sorted(by_sequence)))
 
 
 async def written(

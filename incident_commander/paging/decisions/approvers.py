@@ -3,6 +3,7 @@
 from collections.abc import Collection
 from datetime import datetime
 
+from ...domain.approval_options import shown_options
 from ...domain.record import IncidentRecord
 from ..routes.directory import Recipient
 from ..routes.routing import Routing
@@ -32,13 +33,16 @@ def approvers_to_ask(
 
 
 def _approvers(record: IncidentRecord, routing: Routing) -> list[Recipient]:
-    """Return the reachable people whose role allows the action, and whom the policy names if it names anybody."""
-    plan = record.plan(record.request.plan) if record.request else None
-    if plan is None or plan.action is None:
+    """Return the reachable people who may answer the newest option, which is the one that the message announces.
+
+    Their role must allow the action, and the policy must name them if it names anybody.
+    """
+    options = shown_options(record)
+    if not options or (action := options[-1].plan.action) is None:
         return []
-    directory, target = routing.directory, plan.action.target
+    directory, target = routing.directory, action.target
     names = [each.name for each in directory.accounts() if each.has_joined and each.rights.has("approve", [target])]
-    if named := record.authorisation.approvers if record.authorisation else ():
+    if named := options[-1].approvers:
         # Somebody without an account answers in Slack, or with the operator token.
         names = [name for name in named if name in names or directory.account_of(name) is None]
     people = (directory.anybody(name) for name in names)

@@ -57,7 +57,7 @@ class Orders:
         environment = await self.environments.environment(None)
         now = await environment.clock.now()
         async with self.database.read() as unit:
-            record = await _idle(unit, incident_id, now)
+            record = await idle_record(unit, incident_id, now)
         proposed = record.plan(Digest(asked.plan))
         if asked.action is not None:
             action = self.catalogue.action(asked.action, ServiceName(asked.target), asked.arguments)
@@ -77,7 +77,7 @@ class Orders:
         if refused := order_refusal(await self.gate.decide(record.incident, plan, environment, ordered=True), order):
             raise NotPossible(refused)
         async with self.database.write() as unit:
-            record, order = await _idle(unit, incident_id, now), unit.ledger.sign_order(order)
+            record, order = await idle_record(unit, incident_id, now), unit.ledger.sign_order(order)
             await append(unit, incident_id, "order.given", by, order.model_dump(mode="json"))
         if record.incident.status == "awaiting_approval":
             reason = f"{by} ordered an action instead"
@@ -115,7 +115,7 @@ def order_refusal(decided: Authorisation, order: Order) -> str:
     return policy_refusal(decided, order.plan) or missing_approval(decided, order.approval, order.plan, order.given_at)
 
 
-async def _idle(unit: Unit, incident_id: IncidentId, now: datetime) -> IncidentRecord:
+async def idle_record(unit: Unit, incident_id: IncidentId, now: datetime) -> IncidentRecord:
     """Return the record of an open incident, checking that no action is ordered, running or being verified."""
     record = IncidentRecord(await unfinished(unit, incident_id), await unit.ledger.of_incident(incident_id))
     if record.is_acting(now):

@@ -14,6 +14,7 @@ from ...domain.questions import Exchange
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import diagnosis_paragraph
 from ...domain.texts.model_texts import disagreement_text, opinion_text
+from ...domain.texts.proposal_texts import source_text
 from ...domain.texts.wording import one_line
 from ...paging.channels.message import NO_COMMAND
 from ...paging.incident_text import LONGEST_SENTENCE, fits_a_message, page_of
@@ -27,6 +28,7 @@ MOST_LISTED = 10
 HEADER_CHARACTERS = 150
 FIELD_CHARACTERS = 2900
 """The maximum lengths of a header and a section, chosen to stay within Slack's limits."""
+_FOR_PROPOSAL = " for the model's proposal"
 
 
 class NotOurs(ValueError):
@@ -53,19 +55,23 @@ class Press(BaseModel):
     shown: str = ""
 
 
-def question(asked: PendingApproval, page: str) -> JsonObject:
+def question(asked: PendingApproval, page: str, others: Sequence[PendingApproval] = ()) -> JsonObject:
     """Return the Slack message for an approval request, with a field for the reason and the buttons.
 
     Args:
         page: The URL of /ops.
+        others: The request's other options, which have messages of their own.
     """
     facts = (
         ("What", asked.text),
+        ("Source", source_text(asked.proposed_by, has_alternative=bool(others))),
+        ("Other option", "\n".join(each.text for each in others)),
         ("Root cause", asked.cause or asked.defect),
         ("The agents and the model disagree", "" if asked.disagreement in asked.reason else asked.disagreement),
         ("Why", asked.rationale),
         ("Why approval is needed", asked.reason),
-        ("Votes", asked.votes),
+        ("The agents' opinions" if asked.proposed_by == "model" else "Votes", asked.votes),
+        ("Objections", "\n".join(asked.objections)),
         ("Who may approve", ", ".join(asked.approvers)),
         ("Blast radius", asked.blast_radius),
         ("Undo", asked.undo or "Cannot be undone"),
@@ -74,14 +80,29 @@ def question(asked: PendingApproval, page: str) -> JsonObject:
         ("Expires", f"{text.date_time(asked.expires_at)} UTC"),
     )
     kind = "Practice, simulated: approval" if asked.simulated else "Approval"
+    subject = f"{kind} requested{_FOR_PROPOSAL if asked.proposed_by == 'model' else ''}: {asked.text}"
     blocks: list[JsonValue] = [
-        {"type": "header", "text": _plain(f"{kind} requested: {asked.text}"[:HEADER_CHARACTERS])},
+        {"type": "header", "text": _plain(subject[:HEADER_CHARACTERS])},
         _link(page, asked.incident_id, asked.title, asked.severity),
         *(_section(f"*{name}*\n{_escaped(told)}") for name, told in facts if told),
         _reason_field("deny" if asked.simulated else "deny or close"),
         {"type": "actions", "block_id": "answer", "elements": _buttons(asked)},
     ]
-    return {"text": f"{kind} requested: {_escaped(asked.text)}", "blocks": blocks}
+    return {"text": _escaped(subject), "blocks": blocks}
+
+
+def proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
+    """Build the message that reports a model's proposal which cannot be answered in Slack."""
+    subject = f"Approval requested{_FOR_PROPOSAL}: {asked.text}"
+    value = json.dumps({"incident_id": asked.incident_id})
+    blocks: list[JsonValue] = [
+        {"type": "header", "text": _plain(subject[:HEADER_CHARACTERS])},
+        _link(page, asked.incident_id, asked.title, asked.severity),
+        _section("Approve or deny it on the incident's page. To answer proposals in Slack, set IC_SLACK_APPROVERS."),
+        _reason_field("close"),
+        {"type": "actions", "block_id": "answer", "elements": _take_and_close(value)},
+    ]
+    return {"text": _escaped(subject), "blocks": blocks}
 
 
 def escalation(incident: Incident, why: str, page: str, diagnosis: Diagnosis | None = None) -> JsonObject:
@@ -244,9 +265,10 @@ def _buttons(asked: PendingApproval) -> list[JsonValue]:
             }
         return made
 
+    for_class = button("approve_class", f"Approve every {text.words(asked.action)} here"[:75])
     return [
         button("approve", "Approve", "primary"),
-        button("approve_class", f"Approve every {text.words(asked.action)} here"[:75]),
+        *([] if asked.proposed_by == "model" else [for_class]),
         button("deny", "Deny", "danger"),
         *([] if asked.simulated else _take_and_close(value)),
     ]

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from datetime import UTC, datetime
 from functools import partial
 
-from ...domain.base import IncidentId
+from ...domain.base import IncidentId, JsonObject
 from ...paging.channels import Slack, SlackRefused
 from ...paging.channels.slack import Posted
 from ...paging.silences import moment
@@ -17,7 +17,7 @@ from ...store.upkeep.outage import despite_outages
 from ..pending_approval import PendingApproval
 from .conclusions import post_conclusions
 from .escalations import Escalations
-from .message import question
+from .message import proposal_notice, question
 from .threads import link_thread
 
 LOOK_SECONDS = 30.0
@@ -34,6 +34,9 @@ class SlackAsking:
 
     A request is recorded as posted only after Slack has accepted it. If the process dies between these steps, the
     request is posted again, because a duplicate is better than a missing request.
+
+    Each option of a request has its own message. That of a model's proposal can be answered only if `offers_proposals`
+    is set, which requires a list of the Slack users who may answer.
     """
 
     def __init__(
@@ -44,7 +47,10 @@ class SlackAsking:
         page: str,
         look_seconds: float = LOOK_SECONDS,
         pause_seconds: float = PAUSE_SECONDS,
+        *,
+        offers_proposals: bool = False,
     ) -> None:
+        self._offers_proposals = offers_proposals
         self._database = database
         self._pending = pending
         self._slack = slack
@@ -110,7 +116,8 @@ class SlackAsking:
     async def _ask(self, now: datetime) -> None:
         self._rejected = {name: each for name, each in self._rejected.items() if each[0] > time.monotonic()}
         pause_seconds = 0.0
-        for asked in await self._pending():
+        options = [(option, request) for request in await self._pending() for option in request.options]
+        for asked, request in options:
             name = f"slack/{asked.incident_id}/{asked.plan}{asked.disagreement_key}"
             async with self._database.read() as unit:
                 if name in self._rejected or await unit.values.get(name) is not None:
@@ -123,7 +130,7 @@ class SlackAsking:
             await asyncio.sleep(pause_seconds)
             pause_seconds = self._pause_seconds
             try:
-                posted = await self._slack.post(question(asked, self._page))
+                posted = await self._slack.post(self._message(asked, request))
             except SlackRefused as refusal:
                 if not refusal.is_about_the_message:
                     raise
@@ -133,6 +140,11 @@ class SlackAsking:
                 )
                 continue
             await despite_outages(partial(self._record, name, asked, posted))
+
+    def _message(self, asked: PendingApproval, request: PendingApproval) -> JsonObject:
+        if asked.proposed_by == "model" and not self._offers_proposals:
+            return proposal_notice(asked, self._page)
+        return question(asked, self._page, [each for each in request.options if each.plan != asked.plan])
 
     async def _record(self, name: str, asked: PendingApproval, posted: Posted | None) -> None:
         async with self._database.write() as unit:

@@ -15,11 +15,11 @@ from .state import LiveState
 
 
 def approvals() -> rx.Component:
-    """Render the incident's approval request.
+    """Render the incident's approval request, with a section for each of its options.
 
     If the plan changes or a model disagrees, the dialogs are replaced so that nobody approves what they have not read.
     """
-    return rx.foreach(LiveState.approvals, _approval)
+    return rx.el.div(rx.foreach(LiveState.approvals, _approval), class_name="approvals")
 
 
 def _approval(row: ApprovalRow) -> rx.Component:
@@ -50,12 +50,13 @@ def _approval(row: ApprovalRow) -> rx.Component:
     )
 
 
-def _knows_approvers(row: ApprovalRow) -> rx.Var[bool]:
-    return rx.Var.create(ApproversState.request) == f"{row.incident_id} {row.plan}"
+def _of_option(texts: dict[str, str], row: ApprovalRow) -> rx.Var[str]:
+    """Return the text that ApproversState has for an option. It is empty until the approvers have loaded."""
+    return rx.Var.create(texts.get(f"{row.incident_id} {row.plan}", ""))
 
 
 def _has_refusal(row: ApprovalRow) -> rx.Var[bool]:
-    return _knows_approvers(row) & (ApproversState.refusal != "")
+    return _of_option(ApproversState.refusals, row) != ""
 
 
 def _is_refused(row: ApprovalRow) -> rx.Var[bool]:
@@ -64,7 +65,9 @@ def _is_refused(row: ApprovalRow) -> rx.Var[bool]:
 
 
 def _refusal(row: ApprovalRow) -> rx.Component:
-    shown = rx.el.div(icon("users"), rx.el.p(ApproversState.refusal), class_name="callout", data_tone="warn")
+    shown = rx.el.div(
+        icon("users"), rx.el.p(_of_option(ApproversState.refusals, row)), class_name="callout", data_tone="warn"
+    )
     return rx.cond(_has_refusal(row), shown)
 
 
@@ -76,7 +79,13 @@ def _guards_note() -> rx.Component:
 
 def _summary(row: ApprovalRow) -> rx.Component:
     undo = rx.cond(row.irreversible, rx.el.strong("Cannot be undone."), rx.el.span("Can be undone."))
-    return rx.el.p(row.effect, " ", undo, " ", row.agreement)
+    source = rx.cond(row.source != "", rx.el.strong(row.source, ". "))
+    return rx.el.p(source, row.effect, " ", undo, " ", row.agreement)
+
+
+def _objections(row: ApprovalRow) -> rx.Component:
+    listed = rows(row.objections, rx.el.li, class_name="approval-checks")
+    return rx.cond(row.objections, rx.el.div(icon("triangle-alert"), listed, class_name="callout", data_tone="warn"))
 
 
 def _disagreement(row: ApprovalRow) -> rx.Component:
@@ -91,14 +100,15 @@ def _approve(row: ApprovalRow) -> rx.Component:
         rx.el.h3(row.text, class_name="approval-what", tab_index=-1, data_first=""),
         _summary(row),
         _disagreement(row),
+        _objections(row),
         _refusal(row),
         rx.el.dl(
             fact("Why", row.rationale),
             fact("Also affected", row.blast_radius),
             rx.cond(row.undo != "", fact("Undo", row.undo)),
             rx.cond(
-                _knows_approvers(row) & ~_has_refusal(row) & (ApproversState.names != ""),
-                fact("Who may approve", ApproversState.names),
+                (_of_option(ApproversState.names, row) != "") & ~_has_refusal(row),
+                fact("Who may approve", _of_option(ApproversState.names, row)),
             ),
             fact(
                 "Checks after the action",
@@ -122,7 +132,7 @@ def _approval_form(row: ApprovalRow) -> rx.Component:
         _about(row),
         hidden("shown", row.disagreement_key),
         expandable(
-            "Change the arguments, or add a reason",
+            rx.cond(row.is_proposal, "Add a reason", "Change the arguments, or add a reason"),
             rx.cond(row.arguments, muted("If you change the plan, the agents vote on it again.")),
             rx.foreach(row.arguments, _argument),
             reason("Reason (optional)", required=False),
@@ -137,6 +147,7 @@ def _approval_form(row: ApprovalRow) -> rx.Component:
                 wide=True,
             ),
         ),
+        rx.cond(row.is_proposal, muted("The agents have not voted for this fix. It will run as your order.")),
         problem(APPROVALS),
         for_operators(submit("Approve", APPROVALS), to="answer", right="approve"),
         on_submit=ControlState.approve,

@@ -13,20 +13,20 @@ from ..services import access
 class ApproversState(rx.State):
     """Who can answer an approval request. Everything is empty for a visitor who is not signed in.
 
+    The key of each option is the incident's ID and the plan's digest, with a space between them.
+
     Attributes:
-        request: The incident's ID and the plan's digest, with a space between them.
-        refusal: Whom to ask instead. It is empty if the viewer may answer.
+        refusals: Whom to ask instead, for the options that the viewer may not answer.
     """
 
-    request: str = ""
-    names: str = ""
-    refusal: str = ""
+    names: dict[str, str] = {}
+    refusals: dict[str, str] = {}
 
     @rx.event()
     async def look(self) -> None:
         """Load the approvers. This runs when the page loads, after a sign-in, and when a request appears."""
         incident = IncidentId(Address.of(self.router.url.path, {}).incident)
         found = await approvers_for(access().identity.accounts, CALLER.get(), incident)
-        self.request = f"{incident} {found.plan}" if found else ""
-        self.names = ", ".join(found.names) if found else ""
-        self.refusal = f"{CANNOT_APPROVE} {found.advice}" if found and not found.may_answer else ""
+        options = {f"{incident} {each.plan}": each for each in found}
+        self.names = {key: ", ".join(each.names) for key, each in options.items()}
+        self.refusals = {key: f"{CANNOT_APPROVE} {each.advice}" for key, each in options.items() if not each.may_answer}

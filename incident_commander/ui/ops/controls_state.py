@@ -144,7 +144,8 @@ async def _request(
     The confirmation message uses the request to name the incident.
     """
     pending = await operations.approvals.pending()
-    asked = next((each for each in pending if (each.incident_id, each.plan) == (incident, plan)), None)
+    options = (option for each in pending for option in each.options)
+    asked = next((each for each in options if (each.incident_id, each.plan) == (incident, plan)), None)
     async with state:
         state.about = asked.title if asked else ""
     return asked

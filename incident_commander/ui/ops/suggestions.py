@@ -23,6 +23,7 @@ def suggestions(*, first_screen: bool = False) -> rx.Component:
         rx.cond(shown.status != "", rx.el.p(shown.status, class_name="muted", data_running=shown.running)),
         rx.cond(shown.rows, rx.el.div(rx.el.p(chip("Not verified"), shown.by, class_name="row-meta"), caution)),
         rows(shown.rows, _suggestion, class_name="suggested-causes"),
+        rx.cond(shown.proposal != "", rx.el.p(shown.proposal, data_proposal="")),
         name="suggestions",
         aside=rx.el.a("Show the steps", href="?tab=model", class_name="quiet-button"),
     )

@@ -23,9 +23,10 @@ async function approve({ currentTarget: button, detail }) {
   const refusal = document.getElementById("refusal");
   refusal.hidden = button.disabled = false;
   refusal.textContent = `The approval was not confirmed: ${problem}. Reload this page to see the current request.`;
+  refusal.scrollIntoView({ block: "nearest" });
 }
 
 addEventListener("DOMContentLoaded", () => {
   document.querySelectorAll("time").forEach(showLocally);
-  document.getElementById("approve")?.addEventListener("click", approve);
+  document.querySelectorAll("button[data-plan]").forEach((button) => button.addEventListener("click", approve));
 });

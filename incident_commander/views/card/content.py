@@ -3,12 +3,14 @@
 from dataclasses import dataclass
 from datetime import datetime
 
+from ...domain.approval_options import shown_options
 from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
+from ...domain.texts.proposal_texts import options_text
 from ...paging.decisions.upcoming import UpcomingPage
-from ...paging.incident_text import alert_text, assignment_line, cause_lines, next_step, pending_handover, phase_of
+from ...paging.incident_text import alert_text, assignment_line, cause_lines, next_step, pending_handover
 from ...response.snapshots import load_snapshot
 from ...store import Database
 from ..charts import ChartView
@@ -52,8 +54,8 @@ async def summary_of(
         record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
         firing = [each for each in await unit.alerts.of_incident(incident.id) if each.status == "firing"]
         plots = incident_plots(record, await load_snapshot(unit, incident.id)) if may_read else ()
-    request = record.request if phase_of(record) == "needs_approval" else None
-    step = text.plan_text(record.plan(request.plan)) if request else next_step(record)
+    options = shown_options(record)
+    step = options_text(options) if options else next_step(record)
     return Summary(
         severity=incident.severity,
         title=text.one_line(incident.title, 160),
@@ -62,7 +64,7 @@ async def summary_of(
         cause=_cause(record),
         handover=assignment_line(record) if pending_handover(record) else "",
         next_step="" if incident.ended_at else text.full_stop(step),
-        needs_approval=request is not None,
+        needs_approval=bool(options),
         escalation=f"Escalates to {some_of(upcoming.names, MOST_NAMES)}" if upcoming and may_read else "Escalates",
         escalates_at=upcoming.at if upcoming else None,
         plot=next(iter(plots), None),

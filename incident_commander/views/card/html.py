@@ -2,6 +2,7 @@
 
 import re
 from base64 import b64encode
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from functools import cache
 from html import escape
@@ -37,27 +38,40 @@ def card_page(summary: Summary, offer: Offer) -> str:
     return _page(summary.title, above + _next_step(label, summary.next_step, room) + below, summary.severity)
 
 
-def approval_page(summary: Summary, asked: ApprovalRow, approver: str, incident_url: str) -> str:
-    """Return the card that shows a plan with its consequences, and the button that approves it."""
+def approval_page(summary: Summary, options: Sequence[ApprovalRow], approver: str, incident_url: str) -> str:
+    """Return the card that shows each plan with its consequences, and the button that approves it."""
+    other = _choice(Choice("Deny or change the fix", incident_url), is_primary=False)
+    *earlier, last = options
+    content = _heading(summary) + (_warnings("There are two fixes. Approve one of them.") if earlier else "")
+    for each in earlier:
+        content += _option(each) + _buttons(_approve(each, approver, incident_url, is_primary=False))
+    content += _option(last) + '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
+    content += _buttons(_approve(last, approver, incident_url, is_primary=not earlier), other)
+    return _page(summary.title, content, summary.severity)
+
+
+def _option(asked: ApprovalRow) -> str:
     undo = "<strong>Cannot be undone.</strong>" if asked.irreversible else "Can be undone."
-    warnings = (asked.disagreement, *(f"Denied before: {each}" for each in asked.denied_before[:1]))
+    denied = (f"Denied before: {each}" for each in asked.denied_before[:1])
     checks = "".join(f"<li>{escape(each)}</li>" for each in asked.checks)
-    data = {"incident": asked.incident_id, "plan": asked.plan, "shown": asked.disagreement_key, "then": incident_url}
-    attributes = " ".join(f'data-{name}="{escape(value)}"' for name, value in data.items())
-    content = (
-        f'{_heading(summary)}<section class="step"><h2>Proposed fix</h2><p class="cause">{escape(asked.text)}</p>'
+    return (
+        f'<section class="step"><h2>{escape(asked.source or "Proposed fix")}</h2>'
+        f'<p class="cause">{escape(asked.text)}</p>'
         f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p></section>"
-        + _warnings(*warnings)
+        + _warnings(asked.disagreement, " ".join(asked.objections), *denied)
         + f"<details><summary>Reasons and checks</summary><p>{escape(asked.rationale)}</p>"
         f"<h2>Also affected</h2><p>{escape(asked.blast_radius)}</p>"
         f"<h2>Checks after the action</h2><ul>{checks}</ul></details>"
-        '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
-        + _buttons(
-            f'<button id="approve" class="primary" {attributes}>Approve as {escape(approver)}</button>',
-            _choice(Choice("Deny or change the fix", incident_url), is_primary=False),
-        )
     )
-    return _page(summary.title, content, summary.severity)
+
+
+def _approve(asked: ApprovalRow, approver: str, incident_url: str, *, is_primary: bool) -> str:
+    """Return the button that approves a plan. Where there is a choice, no button is primary, and each names its fix."""
+    data = {"incident": asked.incident_id, "plan": asked.plan, "shown": asked.disagreement_key, "then": incident_url}
+    attributes = " ".join(f'data-{name}="{escape(value)}"' for name, value in data.items())
+    if is_primary:
+        return f'<button id="approve" class="primary" {attributes}>Approve as {escape(approver)}</button>'
+    return f'<button class="secondary" {attributes}>Approve as {escape(approver)}: {escape(asked.text)}</button>'
 
 
 def refusal_page(heading: str, reason: str, *choices: Choice) -> str:

@@ -3,8 +3,10 @@
 import json
 from datetime import datetime
 
+from ...domain.approval_options import open_options
 from ...domain.base import Value
 from ...domain.model_investigation import Citation, ModelInvestigation, SuggestedCause
+from ...domain.model_proposals import proposal_of, why_not_requested
 from ...domain.plan import Action, Receipt
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
@@ -61,6 +63,7 @@ class SuggestionsView(Value):
         status: What the model is doing, or why it suggests nothing. It is empty if the suggestions need no comment.
         leads: Whether the suggestions appear on the incident's first screen. This is false once a cause has been
             confirmed, unless the model disagrees with the agents.
+        proposal: The fix that the model chose, with its reason, and why approval was not requested if it was not.
     """
 
     investigated: bool = False
@@ -69,6 +72,7 @@ class SuggestionsView(Value):
     status: str = ""
     running: bool = False
     leads: bool = False
+    proposal: str = ""
 
 
 def suggestions_view(record: IncidentRecord, now: datetime) -> SuggestionsView:
@@ -91,6 +95,7 @@ def suggestions_view(record: IncidentRecord, now: datetime) -> SuggestionsView:
             "rows": causes or conclusion_rows(standing),
             "by": f"{standing.model or 'The model'}, {text.clock_time(standing.started_at)} UTC",
             "status": status if newest.ended else doing(newest),
+            "proposal": _proposal(record, standing),
         }
     )
 
@@ -118,6 +123,18 @@ def conclusion_rows(investigation: ModelInvestigation) -> tuple[SuggestionRow, .
 def cited_lines(citations: tuple[Citation, ...]) -> tuple[CitedLine, ...]:
     """Return the full text of each quoted line, without duplicates."""
     return tuple(dict.fromkeys(CitedLine(line=each.line, source=f"From the {each.source}") for each in citations))
+
+
+def _proposal(record: IncidentRecord, standing: ModelInvestigation) -> str:
+    if (fix := standing.fix) is None:
+        return ""
+    proposal = proposal_of(standing)
+    refused = why_not_requested(record, proposal) if proposal else fix.withheld
+    return text.paragraph(
+        f"The model chose this fix: {text.full_stop(text.plan_text(fix.plan))}",
+        refused and f"Approval was not requested. {refused}",
+        fix.reason and f"The model's unverified reason: {fix.reason}",
+    )
 
 
 def _row(record: IncidentRecord, cause: SuggestedCause, offers: tuple[Offer, ...]) -> SuggestionRow:
@@ -150,8 +167,7 @@ def _offers(record: IncidentRecord, cause: SuggestedCause) -> tuple[Offer, ...]:
     first = record.reopened.sequence if record.reopened else 0
     since = (each for each in record.of_kind("action.received") if each.sequence > first)
     left_out: list[Action | None] = [Receipt.model_validate(each.payload).action for each in since]
-    if record.incident.status == "awaiting_approval" and record.chosen:
-        left_out.append(record.chosen.action)
+    left_out += [each.plan.action for each in open_options(record)]
     return tuple(
         Offer(
             text=text.action_text(action),

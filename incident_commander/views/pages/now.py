@@ -2,6 +2,7 @@
 
 from ...agents.event_text import closing_of, event_text
 from ...domain.alert import SEVERITIES
+from ...domain.approval_options import shown_options
 from ...domain.base import Value
 from ...domain.record import IncidentRecord, impact_now
 from ...domain.risk import Risk
@@ -172,10 +173,19 @@ def _doing(record: IncidentRecord) -> str:
     if incident.status == "open":
         return done or "The agents are investigating."
     if incident.status == "awaiting_approval":
-        return done or "The agents have proposed a fix and are waiting for approval."
+        return done or _waiting_for(record)
     if incident.status == "resolved" and done:
         return f"{done} The checks passed."
     return " ".join(part for part in (done, _ending(record)) if part)
+
+
+def _waiting_for(record: IncidentRecord) -> str:
+    options = shown_options(record)
+    if len(options) > 1:
+        return "The agents and the model have proposed different fixes. An approver can choose one."
+    if options and options[0].proposal:
+        return "The model has proposed a fix, which is waiting for approval."
+    return "The agents have proposed a fix and are waiting for approval."
 
 
 def _ending(record: IncidentRecord) -> str:

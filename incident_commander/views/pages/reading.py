@@ -25,7 +25,7 @@ from ..learning import learning_view
 from ..limited import Within, record_within
 from ..memory import memory_views
 from ..operations import Operations
-from ..operator import approval_row, fault_rows, kill_switch_view, quarantine_rows, trust_rows
+from ..operator import approval_rows, fault_rows, kill_switch_view, quarantine_rows, trust_rows
 from ..ops import OpsView, SilenceRow
 from ..real_actions import real_actions
 from ..recording.folder import RecordingsFolder
@@ -155,7 +155,7 @@ class Pages:
         if not (is_within(incident, address.within) or incident.public or data.name.startswith(RECORDING)):
             return OpsView(missing="you do not have access to it. Sign in, or ask an admin for a role for its service")
         asked = await operations.approvals.of_incident(incident)
-        view = OpsView(missing="", approvals=(approval_row(asked),) if asked else ())
+        view = OpsView(missing="", approvals=approval_rows(asked) if asked else ())
         if address.tab == "evidence" and address.within is not None:
             view |= OpsView(insights=OpsView().insights)  # they quote other incidents
         elif address.tab == "evidence":

@@ -1,7 +1,7 @@
 """The messages of a recorded response: their recipients, times and channels. Also includes the postmortem."""
 
 from ...agents.event_text import event_text
-from ...domain.base import Value
+from ...domain.base import Digest, Value
 from ...domain.event import Event, Update
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
@@ -77,7 +77,8 @@ def _message(record: IncidentRecord, event: Event) -> MessageRow:
     if event.kind == "update.published":
         return row.model_copy(update=_update(Update.model_validate(event.payload)))
     asked = event.kind == "approval.requested"
-    plan = text.plan_text(record.chosen) if record.chosen else "the chosen plan"
+    about = record.plan(Digest(str(event.payload["plan"]))) if "proposal" in event.payload else record.chosen
+    plan = text.plan_text(about) if about else "the chosen plan"
     return row.model_copy(
         update={
             "audience": "Approvers" if asked else "The agents",

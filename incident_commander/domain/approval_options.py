@@ -1,0 +1,103 @@
+"""Reads from the ledger which options of an incident's approval request are open.
+
+A request has at most two options: the plan that the agents voted for, and the fix that a model proposes. Each option
+has its own `approval.requested` event, which never changes, and its own plan digest.
+"""
+
+from dataclasses import dataclass
+from datetime import datetime
+
+from .base import Digest
+from .event import Event, EventKind
+from .plan import ApprovalRequest, Plan, Proposal, is_same_fix
+from .record import IncidentRecord
+
+OPTION_EVENTS: tuple[EventKind, ...] = (
+    "approval.requested", "approval.answered", "incident.status_changed", "order.given",
+)  # fmt: skip
+"""The kinds of event that open and end options, apart from the end of the agents' stage."""
+
+
+@dataclass(frozen=True, slots=True)
+class Option:
+    """A plan that a person was asked to approve.
+
+    Attributes:
+        requested_at: When approval was requested, in wall-clock time.
+        approvers: The people whom the policy allows to answer. If it is empty, any approver may answer.
+    """
+
+    request: ApprovalRequest
+    plan: Plan
+    requested_at: datetime
+    approvers: tuple[str, ...]
+
+    @property
+    def proposal(self) -> Proposal | None:
+        """The model's proposal, or None if this is the agents' plan."""
+        return self.request.proposal
+
+
+def open_options(record: IncidentRecord) -> tuple[Option, ...]:
+    """Return the options that can be answered, oldest first."""
+    if record.incident.status != "awaiting_approval":
+        return ()
+    waiting: dict[bool, Event] = {}
+    for event in record.events:
+        if event.kind == "approval.requested":
+            waiting[_is_about_proposal(event)] = event
+        elif waiting:
+            waiting = {key: asked for key, asked in waiting.items() if not _ends(record, event, asked)}
+    options = (_option(record, asked) for asked in sorted(waiting.values(), key=lambda each: each.sequence))
+    return tuple(each for each in options if each is not None)
+
+
+def agents_option(record: IncidentRecord) -> Option | None:
+    """Return the open option with the agents' plan, or None if there is none."""
+    return next((each for each in open_options(record) if each.proposal is None), None)
+
+
+def model_option(record: IncidentRecord) -> Option | None:
+    """Return the open option with a model's proposal, or None if there is none."""
+    return next((each for each in open_options(record) if each.proposal is not None), None)
+
+
+def shown_options(record: IncidentRecord) -> tuple[Option, ...]:
+    """Return the options to show, oldest first. If both have the same fix, only the agents' option is shown."""
+    options = open_options(record)
+    is_one_fix = len(options) > 1 and is_same_fix(options[0].plan.action, options[1].plan.action)
+    return tuple(each for each in options if each.proposal is None or not is_one_fix)
+
+
+def _is_about_proposal(event: Event) -> bool:
+    return "proposal" in event.payload
+
+
+def _ends(record: IncidentRecord, event: Event, asked: Event) -> bool:
+    """Return whether an event ends the option that was opened by the event `asked`."""
+    match event.kind:
+        case "incident.status_changed":
+            return event.payload["to"] != "awaiting_approval"
+        case "approval.answered":
+            return _is_about_proposal(event) == _is_about_proposal(asked) or _denies_same_fix(record, event, asked)
+        case "order.given":
+            return _is_about_proposal(asked)
+        case "stage.finished":
+            is_decided = event.payload["stage"] == "authorise" and event.payload["next"] != "ask"
+            return is_decided and not _is_about_proposal(asked)
+    return False
+
+
+def _denies_same_fix(record: IncidentRecord, answered: Event, asked: Event) -> bool:
+    denied, waiting = (record.plan(Digest(str(each.payload.get("plan")))) for each in (answered, asked))
+    if answered.payload["answer"] != "denied" or denied is None or waiting is None:
+        return False
+    return is_same_fix(denied.action, waiting.action)
+
+
+def _option(record: IncidentRecord, asked: Event) -> Option | None:
+    request = ApprovalRequest.model_validate(asked.payload)
+    if proposal := request.proposal:
+        return Option(request, proposal.plan, asked.recorded_at, proposal.approvers)
+    plan, decided = record.plan(request.plan), record.authorisation
+    return Option(request, plan, asked.recorded_at, decided.approvers if decided else ()) if plan else None

@@ -1,0 +1,117 @@
+"""Finds the fixes that a model proposed in an incident, and what became of each of them."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Literal
+
+from .approval_options import open_options
+from .attempts import attempts
+from .base import Digest
+from .event import Event
+from .manual import Order
+from .model_investigation import ModelInvestigation
+from .plan import Action, Plan, Proposal, is_same_fix
+from .record import IncidentRecord
+
+ProposalState = Literal["not_requested", "requested", "expired", "denied", "approved", "held", "failed", "rolled_back"]
+"""What has become of a proposal.
+
+`expired` means that the request ended without an answer. `approved` means that the action has no result yet, or never
+started. `held` means that the action passed its checks. `failed` means that it was refused, was not fully applied, or
+failed its checks without being rolled back.
+"""
+
+
+@dataclass(frozen=True, slots=True)
+class ProposalOutcome:
+    """A fix that a model proposed in its investigation with this `number`, and what has become of it."""
+
+    number: int
+    plan: Plan
+    state: ProposalState
+
+
+def proposal_of(investigation: ModelInvestigation | None) -> Proposal | None:
+    """Return the fix that an investigation proposes, or None if it proposes none.
+
+    The plan's rationale names the investigation. The plan therefore never has the digest of a plan by the agents or of
+    another proposal, so an answer to one of those cannot approve it.
+    """
+    if investigation is None or (fix := investigation.fix) is None or fix.withheld:
+        return None
+    origin = f"The model proposed this in its investigation {investigation.number}."
+    plan = fix.plan.updated({"rationale": f"{fix.plan.rationale} {origin}".strip()})
+    return Proposal(number=investigation.number, plan=plan, opinions=fix.opinions)
+
+
+def why_not_requested(record: IncidentRecord, proposal: Proposal) -> str:
+    """Return why approval of a proposal was not requested, or an empty string if it was not refused."""
+    events = record.of_kind("proposal.refused", "approval.requested")
+    own = [event for event in events if event.payload["plan"] == proposal.plan.digest]
+    return str(own[-1].payload["reason"]) if own and own[-1].kind == "proposal.refused" else ""
+
+
+def proposal_outcomes(record: IncidentRecord) -> tuple[ProposalOutcome, ...]:
+    """Return what has become of each fix that a model proposed, oldest first.
+
+    If the agents asked for the same fix, or a person ordered it, the proposal shares that outcome. A fix that the model
+    proposed again before anybody had decided on it is listed once.
+    """
+    outcomes: list[ProposalOutcome] = []
+    decisions: list[Event | None] = []
+    for finished in record.of_kind("model.finished"):
+        if (proposal := proposal_of(ModelInvestigation.model_validate(finished.payload))) is None:
+            continue
+        action = proposal.plan.action
+        later = [each for each in record.events if each.sequence > finished.sequence]
+        about_fix = [each for each in later if is_same_fix(_action_of(record, each), action)]
+        decision = next(filter(_is_decision, about_fix), None)
+        earlier = zip(outcomes, decisions, strict=True)
+        if any(decided == decision and is_same_fix(each.plan.action, action) for each, decided in earlier):
+            continue
+        state = _decided(record, action, decision) if decision else _undecided(record, action, about_fix)
+        outcomes.append(ProposalOutcome(proposal.number, proposal.plan, state))
+        decisions.append(decision)
+    return tuple(outcomes)
+
+
+def _action_of(record: IncidentRecord, event: Event) -> Action | None:
+    """Return the action that a request, an answer or an order is about. Other events have none."""
+    if event.kind == "order.given":
+        return Order.model_validate(event.payload).plan.action
+    is_approval = event.kind in ("approval.requested", "approval.answered")
+    plan = record.plan(Digest(str(event.payload.get("plan")))) if is_approval else None
+    return plan.action if plan else None
+
+
+def _is_decision(event: Event) -> bool:
+    return event.kind == "order.given" or event.payload.get("answer") in ("approved", "denied")
+
+
+def _undecided(record: IncidentRecord, action: Action | None, about_fix: Sequence[Event]) -> ProposalState:
+    if any(is_same_fix(each.plan.action, action) for each in open_options(record)):
+        return "requested"
+    return "expired" if about_fix else "not_requested"
+
+
+def _decided(record: IncidentRecord, action: Action | None, decision: Event) -> ProposalState:
+    if decision.payload.get("answer") == "denied":
+        return "denied"
+    started = [each for each in record.of_kind("action.requested") if each.sequence > decision.sequence]
+    if not started or not is_same_fix(Action.model_validate(started[0].payload["action"]), action):
+        return "approved"
+    end = started[1].sequence if len(started) > 1 else record.events[-1].sequence + 1
+    events = tuple(each for each in record.events if started[0].sequence <= each.sequence < end)
+    return _result(IncidentRecord(record.incident, events))
+
+
+def _result(run: IncidentRecord) -> ProposalState:
+    """Return the state of an approved proposal, given the events from the start of its action to the next action."""
+    undone = run.latest("rollback.received")
+    if undone is not None and undone.payload["applied"]:
+        return "rolled_back"
+    if not (tried := attempts(run)):
+        return "failed" if run.latest("action.received", "action.refused", "action.unknown") else "approved"
+    if run.stage_event("stage.finished", "verify") is None:
+        return "approved"
+    return "held" if tried[0].proven else "failed"

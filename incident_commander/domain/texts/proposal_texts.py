@@ -1,0 +1,48 @@
+"""Describes the options of an approval request and a model's proposal. None of these texts has the model's words."""
+
+from collections.abc import Sequence
+from typing import Literal
+
+from ..approval_options import Option
+from ..ballot import VOTERS
+from ..plan import AgentOpinion
+from . import wording as text
+
+ProposedBy = Literal["agents", "model", "both"]
+_SOURCES: dict[ProposedBy, str] = {
+    "agents": "Proposed by the agents",
+    "model": "Proposed by the model",
+    "both": "Proposed by both the agents and the model",
+}
+REVISED = "The model has investigated again since, and no longer proposes this fix."
+
+
+def source_text(proposed_by: ProposedBy, *, has_alternative: bool = False) -> str:
+    """Say who proposed a fix. The result is empty if only the agents have proposed one."""
+    return "" if proposed_by == "agents" and not has_alternative else _SOURCES[proposed_by]
+
+
+def options_text(options: Sequence[Option]) -> str:
+    """Name the fixes that a person can choose from, and say who proposed each unless only the agents did."""
+    if len(options) == 1 and options[0].proposal is None:
+        return text.plan_text(options[0].plan)
+    named = (
+        f"{text.plan_text(each.plan)}, {_SOURCES['model' if each.proposal else 'agents'].lower()}" for each in options
+    )
+    return "; or ".join(named)
+
+
+def support_text(opinions: Sequence[AgentOpinion]) -> str:
+    """State how many agents support a model's proposal, and name them after a colon."""
+    if not opinions:
+        return "The agents have not examined it"
+    supporters = [each.agent for each in opinions if each.stance == "supports"]
+    if not supporters:
+        return f"None of the {len(VOTERS)} agents supports it"
+    verb = "supports" if len(supporters) == 1 else "support"
+    return f"{len(supporters)} of {len(VOTERS)} agents {verb} it: {', '.join(supporters)}"
+
+
+def objection_texts(opinions: Sequence[AgentOpinion]) -> tuple[str, ...]:
+    """Return a sentence for each agent that objects to a model's proposal."""
+    return tuple(f"The {each.agent} agent objects: {each.reason}" for each in opinions if each.stance == "objects")

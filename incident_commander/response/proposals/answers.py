@@ -1,0 +1,63 @@
+"""Records a person's answer to a model's proposal. An approval becomes that person's signed order."""
+
+from dataclasses import dataclass
+
+from ...domain.approval_options import model_option
+from ...domain.manual import Order
+from ...domain.plan import ApprovalAnswer, Proposal
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...store import Database
+from ...store.manual_changes import NotPossible, append
+from ..people.orders import ORDER_LIFE, idle_record, order_refusal
+from ..stage_context import record_in
+from .permission import ProposalPermission
+from .requests import change_status
+
+
+@dataclass(frozen=True, slots=True)
+class ProposalAnswers:
+    """Stores answers to proposals. The caller has checked that the person may answer."""
+
+    database: Database
+    permission: ProposalPermission
+
+    async def store(self, record: IncidentRecord, proposal: Proposal, answer: ApprovalAnswer) -> bool:
+        """Store an answer, and an order if it is an approval. Return False if the proposal is no longer open.
+
+        Raises:
+            NotPossible: The approval is refused, because the action cannot run now. The proposal stays open.
+        """
+        incident_id, action = record.incident.id, proposal.plan.action
+        answer = answer.updated({"proposal": proposal.number, "scope": "plan", "arguments": None})
+        answer = answer.updated({"action": action.name if action else None})
+        order = await self._order(record, proposal, answer) if answer.answer == "approved" else None
+        async with self.database.write() as unit:
+            option = model_option(await record_in(unit, incident_id))
+            if option is None or option.plan.digest != proposal.plan.digest:
+                return False
+            await append(unit, incident_id, "approval.answered", answer.by, answer.model_dump(mode="json"))
+            if order is not None:
+                idle = await idle_record(unit, incident_id, order.given_at)
+                await change_status(unit, idle, "open", f"Approved by {answer.by}.")
+                signed = unit.ledger.sign_order(order)
+                await append(unit, incident_id, "order.given", answer.by, signed.model_dump(mode="json"))
+        return True
+
+    async def _order(self, record: IncidentRecord, proposal: Proposal, answer: ApprovalAnswer) -> Order:
+        """Return the unsigned order for an approval, after checking that the gate would let it through now."""
+        environment = await self.permission.environments.environment(None)
+        now = await environment.clock.now()
+        order = Order(
+            incident_id=record.incident.id,
+            plan=proposal.plan,
+            by=answer.by,
+            reason=text.paragraph("The model proposed this fix.", answer.reason),
+            given_at=now,
+            expires_at=now + ORDER_LIFE,
+            proposal=proposal.number,
+        )
+        decided = await self.permission.decide(record, proposal.plan)
+        if refused := decided.reason if decided.decision == "deny" else order_refusal(decided, order):
+            raise NotPossible(f"the action cannot run now: {refused.removesuffix('.')}")
+        return order

@@ -1,0 +1,62 @@
+"""Decides whether a model's proposal may run if a person approves it."""
+
+from dataclasses import dataclass
+
+from ...actions.gate import Gate
+from ...domain.approval_options import model_option
+from ...domain.manual import Order
+from ...domain.plan import Authorisation, Plan, is_same_step
+from ...domain.ports import Environment, Environments
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...paging.silences import is_silenced
+from ...store import Database
+from ..authorisation import ruled_out
+
+PROPOSAL_RULE = "proposal"
+"""The rule name that is reported when the incident's state or history refuses a proposal."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProposalPermission:
+    """Checks a proposal before approval is requested, and again when an approval arrives."""
+
+    database: Database
+    environments: Environments
+    gate: Gate
+
+    async def decide_request(self, record: IncidentRecord, plan: Plan) -> Authorisation:
+        """Decide like `decide`, but also deny a plan that was denied or tried, or would replace an open option."""
+        if reason := _waiting(record) or ruled_out(plan, record) or _already_ordered(plan, record):
+            return Authorisation(decision="deny", rule=PROPOSAL_RULE, reason=reason)
+        return await self.decide(record, plan)
+
+    async def decide(self, record: IncidentRecord, plan: Plan) -> Authorisation:
+        """Return the decision about a proposed plan, which is `deny` or `needs_approval`."""
+        environment = await self.environments.environment(None)
+        if reason := _unrunnable(plan, environment) or await self._silence(record):
+            return Authorisation(decision="deny", rule=PROPOSAL_RULE, reason=reason)
+        return await self.gate.decide(record.incident, plan, environment, ordered=True, proposed=True)
+
+    async def _silence(self, record: IncidentRecord) -> str:
+        async with self.database.read() as unit:
+            silenced = await is_silenced(unit, record.incident.id, self.database.now())
+        return "The alerts are silenced." if silenced else ""
+
+
+def _waiting(record: IncidentRecord) -> str:
+    return "An earlier proposal of the model is still waiting for an answer." if model_option(record) else ""
+
+
+def _unrunnable(plan: Plan, environment: Environment) -> str:
+    if plan.action is None or environment.executor is None or not environment.offers(plan.action):
+        return "Nothing is set up to run this action."
+    return "" if plan.checks else "No metric or cluster state would show whether this action helped."
+
+
+def _already_ordered(plan: Plan, record: IncidentRecord) -> str:
+    """Return a refusal if this action was ordered since the incident was last opened, whatever its result was."""
+    opened = record.reopened.sequence if record.reopened else 0
+    orders = (Order.model_validate(each.payload) for each in record.of_kind("order.accepted") if each.sequence > opened)
+    order = next((each for each in orders if is_same_step(each.plan.action, plan.action)), None)
+    return f"{order.by} already ordered this action in this incident: {text.plan_text(order.plan)}." if order else ""

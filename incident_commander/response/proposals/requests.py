@@ -1,0 +1,173 @@
+"""Requests approval of a model's proposal, and ends the request when it expires.
+
+Everything that is due is derived from the ledger, and each step is one transaction, so a restart loses nothing.
+"""
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from ...domain.approval_options import agents_option, model_option, open_options
+from ...domain.base import IncidentId, JsonObject
+from ...domain.incident import IncidentStatus
+from ...domain.model_proposals import proposal_of, why_not_requested
+from ...domain.plan import ApprovalAnswer, ApprovalRequest, Authorisation, Proposal, is_same_fix
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...store import Database, Unit
+from ...store.manual_changes import append
+from ..authorisation import not_approved
+from ..stage_context import load_record, record_in
+from .permission import ProposalPermission
+
+MAX_PROPOSAL_AGE = timedelta(hours=1)
+"""How long after a model's investigation its proposal can still be requested. Older evidence may no longer hold."""
+RETRY_REFUSED_AFTER = timedelta(minutes=1)
+"""How often a refused proposal is checked again, because a kill switch, a silence, a freeze or a rate limit can end."""
+MAX_INVESTIGATIONS_READ = 20
+"""How many of a model's newest investigations are searched for a fix. Only people can request more than a few."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProposalRequests:
+    """Keeps the model's option of each real incident's approval request up to date.
+
+    Attributes:
+        approval_wait: How long a person has to answer.
+    """
+
+    database: Database
+    permission: ProposalPermission
+    approval_wait: timedelta
+
+    async def update(self, incident_id: IncidentId) -> datetime | None:
+        """Do what is due for an incident's proposals. Return when to call this again if nothing changes, or None.
+
+        The caller must not start an investigation of the incident meanwhile.
+        """
+        async with self.database.read() as unit:
+            finished = await unit.ledger.newest_of(incident_id, ("model.finished",), MAX_INVESTIGATIONS_READ)
+        if not any("fix" in each.payload for each in finished):
+            return None
+        record, now = await load_record(self.database, incident_id), self.database.now()
+        if not record.incident.traits.followed_up:
+            return None
+        if _has_expired(record, now) or _is_left_waiting(record, now):
+            record = await self._end(incident_id)
+        if (proposal := _due(record, now)) is not None:
+            decided = await self.permission.decide_request(record, proposal.plan)
+            if decided.decision == "deny":
+                await self._refuse(record, proposal, decided.reason)
+                return now + RETRY_REFUSED_AFTER
+            record = await self._request(incident_id, proposal, decided)
+        option = model_option(record)
+        return option.request.expires_at if option else None
+
+    async def _end(self, incident_id: IncidentId) -> IncidentRecord:
+        """End an expired option, and escalate the incident if nothing is left to answer or to run."""
+        async with self.database.write() as unit:
+            record, now = await record_in(unit, incident_id), self.database.now()
+            option = model_option(record)
+            if option and option.proposal and _has_expired(record, now):
+                reason = f"Nobody answered within {text.duration(self.approval_wait.total_seconds())}."
+                expired = ApprovalAnswer(
+                    answer="expired",
+                    by="response",
+                    reason=reason,
+                    answered_at=now,
+                    plan=option.plan.digest,
+                    proposal=option.proposal.number,
+                )
+                await append(unit, incident_id, "approval.answered", expired.by, expired.model_dump(mode="json"))
+                record = await record_in(unit, incident_id)
+            if _is_left_waiting(record, now):
+                await change_status(unit, record, "escalated", _why_left(record))
+            return await record_in(unit, incident_id)
+
+    async def _refuse(self, record: IncidentRecord, proposal: Proposal, reason: str) -> None:
+        if why_not_requested(record, proposal) == (reason := text.as_sentence(reason)):
+            return
+        refused: JsonObject = {"plan": proposal.plan.digest, "fix": text.plan_text(proposal.plan), "reason": reason}
+        async with self.database.write() as unit:
+            await append(unit, record.incident.id, "proposal.refused", "policy", refused)
+
+    async def _request(self, incident_id: IncidentId, proposal: Proposal, decided: Authorisation) -> IncidentRecord:
+        """Add the proposal to the incident's request, unless the incident has moved on since it was checked."""
+        async with self.database.write() as unit:
+            record, now = await record_in(unit, incident_id), self.database.now()
+            is_ongoing = record.incident.held_open or await unit.alerts.any_firing(incident_id)
+            if not is_ongoing or model_option(record) or _due(record, now) != proposal:
+                return record
+            request = ApprovalRequest(
+                plan=proposal.plan.digest,
+                expires_at=now + self.approval_wait,
+                reason=decided.reason,
+                proposal=proposal.updated({"approvers": decided.approvers, "irreversible": decided.irreversible}),
+            )
+            await append(unit, incident_id, "approval.requested", "policy", request.model_dump(mode="json"))
+            if record.incident.status != "awaiting_approval":
+                await change_status(unit, record, "awaiting_approval", decided.reason)
+            return await record_in(unit, incident_id)
+
+
+async def change_status(unit: Unit, record: IncidentRecord, status: IncidentStatus, reason: str) -> None:
+    """Change the status of an incident that stays open. `record` must have been read in this transaction."""
+    incident = record.incident
+    await unit.incidents.update(incident.updated({"status": status}))
+    change: JsonObject = {"from": incident.status, "to": status, "reason": reason}
+    await append(unit, incident.id, "incident.status_changed", "response", change)
+
+
+def _due(record: IncidentRecord, now: datetime) -> Proposal | None:
+    """Return the model's current proposal, if it is time to request its approval or to say why that is refused."""
+    proposal = proposal_of(record.standing_investigation)
+    is_undisturbed = record.is_between_investigations or agents_option(record) is not None
+    if proposal is None or record.incident.ended_at is not None or not is_undisturbed or record.is_acting(now):
+        return None
+    is_offered = any(is_same_fix(each.plan.action, proposal.plan.action) for each in open_options(record))
+    return None if is_offered or _is_outdated(record, proposal, now) or _was_asked(record, proposal) else proposal
+
+
+def _is_outdated(record: IncidentRecord, proposal: Proposal, now: datetime) -> bool:
+    """Return whether the model's data is too old, or was read before an action that may have changed the system."""
+    own = [
+        each for each in record.of_kind("model.started", "model.finished") if each.payload["number"] == proposal.number
+    ]
+    acted = record.latest("action.requested")
+    return now - own[-1].recorded_at > MAX_PROPOSAL_AGE or (acted is not None and acted.sequence > own[0].sequence)
+
+
+def _was_asked(record: IncidentRecord, proposal: Proposal) -> bool:
+    """Return whether a proposal has had its one request. An approval whose order lapsed unused does not count."""
+    events = record.of_kind("approval.requested", "approval.answered")
+    own = [each for each in events if each.payload.get("plan") == proposal.plan.digest]
+    if not own:
+        return False
+    accepted = record.latest("order.accepted")
+    is_unused = accepted is None or accepted.sequence < own[-1].sequence
+    return not (own[-1].payload.get("answer") == "approved" and is_unused)
+
+
+def _has_expired(record: IncidentRecord, now: datetime) -> bool:
+    option = model_option(record)
+    return option is not None and option.request.expires_at <= now
+
+
+def _is_left_waiting(record: IncidentRecord, now: datetime) -> bool:
+    """Return whether the status says that an answer or an order is awaited, although none can come any more."""
+    if not record.is_between_investigations or record.is_acting(now):
+        return False
+    if record.incident.status == "awaiting_approval":
+        return not open_options(record)
+    return record.incident.status == "open" and _has_lapsed_order(record)
+
+
+def _has_lapsed_order(record: IncidentRecord) -> bool:
+    last = record.latest("order.given", "order.accepted", "action.requested", "incident.status_changed")
+    return last is not None and last.kind == "order.given"
+
+
+def _why_left(record: IncidentRecord) -> str:
+    answer = record.approval
+    if answer is None or _has_lapsed_order(record):
+        return "The order expired before the action could start."
+    return not_approved(answer)

@@ -1,0 +1,290 @@
+"""A fix that a model proposes is an option of the approval request, and runs only as an approver's order."""
+
+import json
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from unittest.mock import AsyncMock
+
+import pytest
+
+from incident_commander.actions.gate import Unauthorised
+from incident_commander.domain.base import utc_now
+from incident_commander.domain.manual import Order
+from incident_commander.domain.model_investigation import ModelFix
+from incident_commander.domain.model_proposals import proposal_outcomes
+from incident_commander.domain.plan import AgentOpinion
+from incident_commander.paging.decisions.addressing import recent_record
+from incident_commander.paging.incident_text import body_of
+from incident_commander.response.approvals import Approvals, NotAwaiting, NotPermitted
+from incident_commander.response.manual import ManualControl
+from incident_commander.response.proposals.answers import ProposalAnswers
+from incident_commander.response.proposals.permission import ProposalPermission
+from incident_commander.response.proposals.requests import MAX_PROPOSAL_AGE, ProposalRequests
+from incident_commander.response.slack.questions import SlackAsking
+from incident_commander.response.stage_context import open_context
+from incident_commander.store.manual_changes import append
+from incident_commander.views.card.content import summary_of
+from incident_commander.views.card.html import approval_page
+from incident_commander.views.model.suggestions import suggestions_view
+from incident_commander.views.operator import approval_rows
+
+from ..actions.sites import approval, says
+from ..conclusions import CITED, COMMAND, cause, concluded, events_of, has_model_text
+from ..consensus.ballot_box import INCIDENT
+from ..ui.story import alert
+from .scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
+
+RESTART = CATALOGUE.action("restart", ORDERS)
+OPINIONS = (
+    AgentOpinion(agent="detection", stance="supports", reason="It acts where the problem started."),
+    AgentOpinion(agent="diagnosis", stance="objects", reason="The cause is <uncertain>."),
+)
+WAIT = timedelta(minutes=30)
+
+
+@dataclass
+class Desk:
+    """An incident with a firing alert, and the services that request and answer its approvals."""
+
+    world: ScriptedIncident
+    patch: pytest.MonkeyPatch
+
+    def __post_init__(self):
+        database, self.stages, self.deliver = self.world.database, self.world._stages(), AsyncMock()
+        permission = ProposalPermission(database, self.world, self.stages.gate)
+        self.requests = ProposalRequests(database, permission, WAIT)
+        self.approvals = Approvals(database, CATALOGUE, self.deliver, None, ProposalAnswers(database, permission))
+
+    def policy(self, *decision, **how):
+        self.patch.setattr("tests.response.scripted.says", lambda _: says(*decision, **how))
+
+    def later(self, by):
+        self.patch.setattr(self.world.database, "now", lambda: utc_now() + by)
+
+    async def alert_is(self, status):
+        async with self.world.database.write() as unit:
+            await unit.alerts.save(alert(status=status), INCIDENT)
+
+    async def escalated(self):
+        context = await open_context(self.world.database, self.world, await self.world.record(), "communicate")
+        await context.set_status("escalated", "No cause was found.")
+        await context.finish("stop")
+
+    async def agents_ask(self):
+        context = await open_context(self.world.database, self.world, await self.world.record(), "authorise")
+        assert await self.stages.authorise(context) == "ask"
+        await context.flush()
+        return await self.pending()
+
+    async def agents_hear(self):
+        record = await self.world.record()
+        context = await open_context(self.world.database, self.world, record, "authorise", part="/answered")
+        await context.finish(await self.stages.answered(context, self.deliver.call_args.args[1]))
+
+    async def model_proposes(self, action=RESTART, **fields):
+        number = len((await self.world.record()).model_investigations) + 1
+        fix = ModelFix(plan=plan(action), reason=f"Run {COMMAND}", evidence=CITED, opinions=OPINIONS, **fields)
+        async with self.world.database.write() as unit:
+            for kind, payload in events_of(concluded(cause("orders"), number=number).updated({"fix": fix})):
+                await append(unit, INCIDENT, kind, "diagnosis", payload)
+        return await self.pending()
+
+    async def pending(self):
+        await self.requests.update(INCIDENT)
+        return next(iter(await self.approvals.pending()), None)
+
+    async def answer(self, asked, answer="approved", by="Ada", **how):
+        await self.approvals.answer(INCIDENT, asked.plan, answer, by, "I read it", **how)
+
+    async def states(self):
+        return [each.state for each in proposal_outcomes(await self.world.record())]
+
+    async def page_says(self):
+        return suggestions_view(await self.world.record(), utc_now()).proposal
+
+    async def status(self):
+        return (await self.world.record()).incident.status
+
+
+@pytest.fixture
+async def desk(tmp_path, monkeypatch):
+    monkeypatch.setattr("incident_commander.response.stages.refusal", lambda *_: "")
+    async with scripted_incident(tmp_path, answered=approval(plan(), answer="expired")) as world:
+        world.clock.at = utc_now()
+        found = Desk(world, monkeypatch)
+        await found.alert_is("firing")
+        yield found
+
+
+@pytest.fixture
+async def idle(desk):
+    await desk.escalated()
+    return desk
+
+
+@pytest.mark.parametrize(("latency", "state"), [(50.0, "held"), (900.0, "rolled_back")])
+async def test_it_runs_only_as_the_approvers_order_and_leaves_trust_alone(idle, latency, state):
+    await idle.stages.trust.put("scale_out", "live", "auto", "Ada", "it always works")
+    before, idle.world.gauges.latency = await idle.stages.trust.rows(), (400.0, lambda _: latency)
+    asked = await idle.model_proposes(SCALED)
+    assert (asked.proposed_by, asked.arguments, await idle.states()) == ("model", (), ["requested"])
+    assert (asked.plan != plan().digest, idle.world.hands.asked) == (True, [])
+    with pytest.raises(NotAwaiting, match="cannot be changed"):
+        await idle.answer(asked, arguments={"factor": 1.25})
+
+    await idle.answer(asked, scope="class")
+    await idle.answer(asked, by="Ben")
+    assert (await idle.pending(), await idle.states()) == (None, ["approved"])
+    await idle.world.run("deliberate", "authorise", "execute")
+    await idle.alert_is("resolved")
+    record = await idle.world.run("verify")
+    await idle.stages.trust.verified(record)
+    assert (record.order.by, record.approval.scope, len(record.of_kind("order.given"))) == ("Ada", "plan", 1)
+    assert (await idle.states(), await idle.stages.trust.rows()) == ([state], before)
+
+
+async def test_the_policy_refuses_it_and_the_page_says_why(idle):
+    idle.policy("deny")
+    assert (await idle.model_proposes(), await idle.pending(), await idle.status()) == (None, None, "escalated")
+    assert "forbids this action" in await idle.page_says()
+    assert (await idle.states(), len((await idle.world.record()).of_kind("proposal.refused"))) == (["not_requested"], 1)
+    idle.policy("allow")
+    idle.later(MAX_PROPOSAL_AGE * 2)
+    assert await idle.pending() is None
+
+
+async def test_the_kill_switch_a_silence_and_the_approvers_list_refuse_it_even_if_the_policy_allows_it(idle):
+    idle.policy("allow", approvers=["Ada"])
+    await idle.stages.trust.throw_kill_switch(True, "Ben", "a migration")
+    assert await idle.model_proposes() is None
+    await idle.stages.trust.throw_kill_switch(False, "Ben", "done")
+    asked = await idle.pending()
+    with pytest.raises(NotPermitted, match="ask one of: Ada"):
+        await idle.answer(asked, by="Mallory")
+    await idle.stages.trust.throw_kill_switch(True, "Ben", "another migration")
+    with pytest.raises(NotAwaiting, match="another migration"):
+        await idle.answer(asked)
+    idle.patch.setattr("incident_commander.response.proposals.permission.is_silenced", AsyncMock(return_value=True))
+    with pytest.raises(NotAwaiting, match="silenced"):
+        await idle.answer(asked)
+    assert (await idle.pending(), (await idle.world.record()).latest("order.given")) == (asked, None)
+
+
+async def test_a_forbidden_or_withheld_action_is_not_requested_and_the_gate_refuses_it_too(idle):
+    limit, now = CATALOGUE.action("rate_limit", ORDERS), idle.world.clock.at
+    assert await idle.model_proposes(withheld="There is no evidence.") is None
+    assert await idle.model_proposes(limit) is None
+    assert "may never propose" in await idle.page_says()
+    order = Order(
+        incident_id=INCIDENT, plan=plan(limit), by="Ada", reason="", given_at=now, expires_at=now + WAIT, proposal=2
+    )
+    async with idle.world.database.write() as unit:
+        order = unit.ledger.sign_order(order).updated({"round": 1})
+        await append(unit, INCIDENT, "order.accepted", "response", order.model_dump(mode="json"))
+    incident, site = (await idle.world.record()).incident, await idle.world.environment(None)
+    with pytest.raises(Unauthorised, match="may never propose"):
+        await idle.stages.gate.execute(order.plan, order, incident, site, "key")
+
+
+async def test_a_newer_proposal_waits_for_the_open_one_and_a_denied_one_is_not_requested_again(idle):
+    first = await idle.model_proposes()
+    still = await idle.model_proposes(SCALED)
+    assert (still.plan, still.alternatives, "no longer proposes" in still.disagreement) == (first.plan, (), True)
+    with pytest.raises(NotAwaiting, match="investigated again"):
+        await idle.answer(first, shown=first.disagreement_key)
+    await idle.answer(first, "denied")
+    second = await idle.pending()
+    await idle.answer(second, "denied")
+    assert (second.action, await idle.model_proposes(), await idle.status()) == ("scale_out", None, "escalated")
+    assert "Ada already denied" in await idle.page_says()
+    assert await idle.states() == ["denied", "denied", "not_requested"]
+
+
+@pytest.mark.parametrize("ending", ["escalated", "closed"])
+async def test_it_ends_when_it_expires_or_the_incident_is_closed(idle, ending):
+    asked = await idle.model_proposes()
+    if ending == "closed":
+        await ManualControl(idle.world.database, AsyncMock()).close(INCIDENT, "Ada", "it is over")
+    idle.later(WAIT)
+    assert (await idle.pending(), await idle.status(), await idle.states()) == (None, ending, ["expired"])
+    with pytest.raises(NotAwaiting):
+        await idle.answer(asked)
+
+
+async def test_an_approval_whose_order_lapsed_while_the_server_was_down_is_requested_again(idle):
+    asked = await idle.model_proposes()
+    await idle.answer(asked)
+    idle.later(WAIT)
+    assert ((await idle.pending()).plan, idle.world.hands.asked) == (asked.plan, [])
+
+
+@pytest.mark.parametrize("denied", ["agents", "model"])
+async def test_different_fixes_are_two_options_and_denying_one_leaves_the_other(desk, denied):
+    before = await desk.agents_ask()
+    both = await desk.model_proposes()
+    assert both.updated({"alternatives": ()}) == before
+    options = {each.proposed_by: each for each in both.options}
+    assert list(options) == ["agents", "model"]
+    await desk.answer(options.pop(denied), "denied")
+    if denied == "agents":
+        await desk.agents_hear()
+    (other,) = options.values()
+    assert [each.plan for each in (await desk.pending()).options] == [other.plan]
+    await desk.answer(other)
+    assert desk.deliver.call_args.args[1].answer == ("expired" if denied == "agents" else "approved")
+
+
+@pytest.mark.parametrize("chosen", [0, 1])
+async def test_approving_one_option_ends_the_other(desk, chosen):
+    await desk.agents_ask()
+    options = (await desk.model_proposes()).options
+    await desk.answer(options[chosen])
+    await desk.agents_hear()
+    with pytest.raises(NotAwaiting):
+        await desk.answer(options[1 - chosen])
+
+
+async def test_the_same_fix_is_one_option_that_says_that_both_agree(desk):
+    before = await desk.agents_ask()
+    assert await desk.model_proposes(SCALED) == before.updated({"proposed_by": "both"})
+    assert await desk.states() == ["requested"]
+
+
+async def test_an_open_proposal_keeps_its_place_and_its_button_when_the_agents_ask_later(idle):
+    first = await idle.model_proposes()
+    both = await idle.agents_ask()
+    assert (both.proposed_by, [each.plan for each in both.options]) == ("agents", [first.plan, both.plan])
+
+
+async def test_a_denial_of_a_proposal_that_the_agents_have_since_joined_denies_both(idle):
+    first = await idle.model_proposes(SCALED)
+    assert [each.proposed_by for each in (await idle.agents_ask()).options] == ["both"]
+    await idle.answer(first, "denied")
+    assert (await idle.approvals.pending(), idle.deliver.call_args.args[1].plan) == ((), plan().digest)
+
+
+async def test_messages_and_the_card_label_it_and_show_objections_but_none_of_the_models_words(desk):
+    await desk.agents_ask()
+    asked, database = await desk.model_proposes(), desk.world.database
+    incident = (await desk.world.record()).incident
+    async with database.read() as unit:
+        message = body_of(await recent_record(unit, incident), (), "", utc_now())
+    summary = replace(await summary_of(database, incident, None, may_read=False), cause="")
+    card = approval_page(summary, approval_rows(asked), "Ada", "/ops")
+    assert "proposed by the agents; or Restart orders, proposed by the model" in message
+    assert all(f'data-plan="{each.plan}"' in card for each in asked.options)
+    assert "Proposed by the model" in card
+    assert "The diagnosis agent objects: The cause is &lt;uncertain&gt;." in card
+    assert not has_model_text(message + card + asked.model_dump_json())
+
+
+@pytest.mark.parametrize(("has_approvers", "buttons"), [(True, ["approve", "deny"]), (False, [])])
+async def test_slack_offers_it_only_with_a_list_of_approvers_and_never_for_a_class(idle, has_approvers, buttons):
+    asked, slack = await idle.model_proposes(), AsyncMock(**{"post.return_value": None})
+    asking = SlackAsking(idle.world.database, idle.approvals.pending, slack, "/ops", offers_proposals=has_approvers)
+    await asking.look()
+    (message,) = (call.args[0] for call in slack.post.call_args_list if "Approval requested" in call.args[0]["text"])
+    assert [each["action_id"] for each in message["blocks"][-1]["elements"]] == [*buttons, "take", "close"]
+    assert ("the model's proposal" in message["text"], has_model_text(json.dumps(message))) == (True, False)
+    with pytest.raises(NotPermitted, match="IC_SLACK_APPROVERS"):
+        await idle.answer(asked, may_answer_proposal=False)
