@@ -7,6 +7,8 @@ import pytest
 from hypothesis import HealthCheck, settings
 from xdist.scheduler import LoadFileScheduling
 
+from incident_commander.reasoning import retries
+
 from . import shortcuts
 from .defect_titles import built_titles, checked_titles
 from .forked import use_fork_server
@@ -35,6 +37,8 @@ LONG = (
 # The suite imports millions of objects, which the collector would otherwise scan again and again.
 gc.set_threshold(100_000)
 use_fork_server()
+# A model that keeps failing would otherwise be retried for more than a minute.
+retries.FIRST_WAIT_SECONDS = 0.001
 
 # The same examples each time, on a slow machine too.
 settings.register_profile("seeded", derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow])

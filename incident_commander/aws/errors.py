@@ -100,10 +100,12 @@ class AwsError(CallFailed):
         call: The call, in the form `service:Operation`.
         code: The AWS error code, or an empty string if AWS did not respond.
         nothing_done: Whether it is certain that the call changed nothing.
+        headers: The HTTP headers of the error response, with names in lower case.
     """
 
     def __init__(self, call: str, code: str, message: str) -> None:
         super().__init__(message)
+        self.headers: dict[str, str] = {}
         self.call = call
         self.code = code
 
@@ -178,7 +180,10 @@ def translate(error: Exception, service: str, operation: str) -> AwsError:
     """Convert a botocore error, or a pydantic validation error for a response, into an AwsError."""
     call = f"{service}:{operation}"
     if isinstance(error, exceptions.ClientError):
-        return _refused(call, _Refusal.model_validate(error.response))
+        refusal = _Refusal.model_validate(error.response)
+        refused = _refused(call, refusal)
+        refused.headers = refusal.metadata.headers
+        return refused
     text = " ".join(str(error).split())[:MOST_TOLD]
     if isinstance(error, _NO_CREDENTIALS):
         return NoCredentials(
@@ -211,6 +216,7 @@ class _Fault(BaseModel):
 class _Metadata(BaseModel):
     status: int = Field(default=0, alias="HTTPStatusCode")
     request_id: str = Field(default="", alias="RequestId")
+    headers: dict[str, str] = Field(default={}, alias="HTTPHeaders")
 
 
 class _Refusal(BaseModel):

@@ -439,7 +439,9 @@ class Settings(BaseSettings):
         default=120, gt=0, le=3600, description="How long to wait for one answer from the model."
     )
     ai_parameters: dict[str, JsonValue] = Field(
-        default={}, description="An object with fields to add to each request to the model, such as `reasoning_effort`."
+        default={},
+        description="An object with fields to add to each request to the model, such as `reasoning_effort`. "
+        "On Bedrock, only the model that investigates gets them.",
     )
     ai_price_input_usd: Decimal | None = Field(
         default=None,

@@ -10,6 +10,7 @@ from typing import Self
 
 from ..aws import Aws
 from ..aws import Limits as Patience
+from ..domain.base import JsonObject
 from ..domain.reasoning import Asked, Passage
 from ..domain.settings import Settings
 from ..store import Database
@@ -37,7 +38,7 @@ from .router import Latencies
 PATIENCE = Patience(connect_seconds=3, read_seconds=95, reads=1, writes=1, threads=64)
 """The timeouts for AI calls.
 
-A failed call is not retried. The next service, or local analysis, is used instead.
+The AWS client does not retry a failed call. The `Reasoner` decides whether to retry it or to use the next service.
 """
 LOOKED_BACK = 500
 """The number of recorded calls that are read at startup to estimate typical latencies."""
@@ -54,6 +55,7 @@ class AiSettings:
         models: Overrides for the model IDs in models.toml.
         runbooks: A folder of runbooks for the local search. The search also covers the outcomes of earlier incidents.
         team: The runbooks and tools for a model's investigation.
+        parameters: Fields that are added to the requests of the Bedrock model that investigates.
     """
 
     region: str = ""
@@ -71,6 +73,7 @@ class AiSettings:
     investigation_seconds: float = MOST_SECONDS
     endpoint: Endpoint | None = None
     day_tokens: int | None = None
+    parameters: JsonObject = field(default_factory=dict)
 
     @classmethod
     def of(cls, settings: Settings) -> Self:
@@ -82,6 +85,7 @@ class AiSettings:
             region=settings.ai_region,
             guardrail=settings.ai_guardrail,
             models=settings.model_ids,
+            parameters=settings.ai_parameters,
             incident_usd=settings.ai_budget_incident_usd,
             day_usd=settings.ai_budget_day_usd,
             knowledge_base=settings.knowledge_base_id,
@@ -112,7 +116,7 @@ class AiServices:
         converse = None
         if self._aws is not None:
             models = load_models().with_ids(settings.models or {})
-            converse = Converse(self._aws, models, prices, self._latencies, guardrail)
+            converse = Converse(self._aws, models, prices, self._latencies, guardrail, settings.parameters)
         provider = converse or self.endpoint
         assert provider is not None
         documents = _Documents(database, settings.runbooks)

@@ -2,24 +2,35 @@
 
 import hashlib
 import json
+import re
+import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from decimal import Decimal
-from typing import Protocol
+from typing import Any, Protocol
 
-from pydantic import JsonValue
+from pydantic import Field, JsonValue
 
 from ..domain.base import JsonObject, Value
 from ..domain.reasoning import Answered, Asked
 from .answer_cache import AnswerCache
 from .costs.budget import Budget
+from .costs.funds import Call, Funds, TokenPrice
 from .models import ModelTask
-from .reasoner import Candidate, Reasoner
+from .reasoner import Candidate, Reasoner, RetryPolicy
 
 ANSWER = "answer"
 """The name of the tool that a model must call to give a structured answer."""
+CUT_REASONS = ("max_tokens", "model_context_window_exceeded")
+"""The stop reasons of a turn that ran out of tokens."""
+TOO_LITTLE_ROOM = (
+    "The model reached its limit of output tokens. If it is a reasoning model, reduce its reasoning with "
+    "IC_AI_PARAMETERS."
+)
 TEMPLATE_TOKENS = 1_000
 """An upper limit for the tokens that a provider adds to a request to describe its tools."""
+_TOKEN = re.compile(r"[A-Z]?[a-z]{1,3}|[^\w\s]{1,2}|\S")
+"""Matches the text of one token, at its shortest: three letters of a word, two punctuation marks, or one digit."""
 
 
 class ToolUse(Value):
@@ -32,13 +43,16 @@ class ToolUse(Value):
 class Turn(Value):
     """A model's answer in one turn, with texts, tool calls or both. It is empty if no model answered.
 
-    If the answer has signed thinking, `verbatim` holds the last message as it was sent and the answer as it was
-    received. Later requests must repeat both unchanged, because a signature covers everything before it.
+    Attributes:
+        verbatim: If the answer has reasoning, the last message as it was sent and the answer as it was received. Later
+            requests must repeat both unchanged, because a signature covers everything before it.
+        is_cut: Whether the model ran out of output tokens. Such a turn has no content, so no part of it is run.
     """
 
     texts: tuple[str, ...] = ()
     uses: tuple[ToolUse, ...] = ()
     verbatim: tuple[JsonObject, ...] = ()
+    is_cut: bool = Field(default=False, exclude_if=lambda is_cut: not is_cut)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,7 +67,7 @@ class TurnRequest:
         must_use: The tool that the model must call. If empty, it may call any tool.
         on_answer: A callback for streaming. It is called repeatedly while the arguments of the `answer` tool arrive,
             and is passed the JSON text received so far. A provider that cannot stream never calls it.
-        counted_tokens: The input tokens that the provider counted in the previous turn, or 0 if they are not known.
+        counted_tokens: The tokens of all messages but the last, as the provider counted them, or 0 if not known.
     """
 
     task: ModelTask
@@ -66,10 +80,24 @@ class TurnRequest:
     on_answer: Callable[[str], None] | None = None
     counted_tokens: int = 0
 
-    def input_tokens(self, bytes_per_token: int = 1) -> int:
-        """Estimate the input tokens. The default gives an upper limit, because a token has at least one byte."""
-        new = self.messages[-2:] if self.counted_tokens else [self.system, self.tools, self.messages]
-        return self.counted_tokens + len(json.dumps(new, ensure_ascii=False).encode()) // bytes_per_token
+    def input_tokens(self) -> int:
+        """Estimate the input tokens. The estimate errs on the high side, also for numbers and IDs."""
+        if self.counted_tokens:
+            return self.counted_tokens + estimated_tokens(self.messages[-1])
+        return TEMPLATE_TOKENS + estimated_tokens([self.system, self.tools, self.messages])
+
+    def telling(self, notice: str) -> "TurnRequest":
+        """Return the request with a notice to the model at its end. The notice must contain no untrusted text."""
+        last: Any = self.messages[-1]
+        return replace(self, messages=[*self.messages[:-1], last | {"content": [*last["content"], {"text": notice}]}])
+
+    def as_last(self, limit: str) -> "TurnRequest":
+        """Return the request as one that the model must answer, and tell the model which limit it has reached."""
+        notice = (
+            f"Your {limit} is nearly used up, so this is your last turn. Call the tool `{ANSWER}` now with what you "
+            "have found, and say what remains uncertain."
+        )
+        return replace(self.telling(notice), must_use=ANSWER)
 
 
 class Chat(Protocol):
@@ -91,13 +119,20 @@ class Provider(Protocol):
         """Return the maximum number of tokens for a request and its answer together."""
         ...
 
+    async def price(self, task: ModelTask) -> TokenPrice:
+        """Return the price of the model that is preferred for a task."""
+        ...
+
     async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> Iterable[Candidate[Turn]]:
         """Return the calls to try, in order. `left_usd` is the remaining budget, or None if there is no limit."""
         ...
 
 
 class MeteredChat:
-    """A `Chat` that checks each call against the budgets, guards it with a circuit breaker, and records its usage."""
+    """A `Chat` that fits each call into the budgets, guards it with a circuit breaker, and records its usage.
+
+    In an investigation, it retries brief errors. A person who asked a question is told of an error at once.
+    """
 
     def __init__(self, reasoner: Reasoner, budget: Budget, provider: Provider) -> None:
         self._reasoner = reasoner
@@ -114,12 +149,34 @@ class MeteredChat:
         async def nobody() -> Turn:
             return Turn()
 
-        conversation = digest(asked.incident_id, request.system, request.tools, request.messages[0])
-        request = replace(request, counted_tokens=self._counted.get(f"{conversation} {len(request.messages) - 2}") or 0)
-        candidates = await self._provider.turn(request, await self._budget.left(asked.incident_id))
-        answered = await self._reasoner.ask(request.task, asked, candidates, nobody)
-        self._counted[f"{conversation} {len(request.messages)}"] = answered.used[-1].input_tokens or 0
+        retry_policy = RetryPolicy(until=None if request.task == "answer" else time.monotonic() + request.seconds)
+        messages: Sequence[Any] = request.messages
+        conversation = digest(asked.incident_id, request.system, request.tools, messages[0]["content"][0])
+        if any("toolResult" in block for block in messages[-1]["content"]):
+            request = replace(request, counted_tokens=self._counted.get(f"{conversation} {len(messages) - 2}") or 0)
+        left_usd = await self._budget.left(asked.incident_id)
+        funds = Funds(left_usd, await self._budget.tokens_left(), await self._provider.price(request.task))
+        candidates = await self._provider.turn(_within(funds, request), left_usd)
+        answered = await self._reasoner.ask(request.task, asked, candidates, nobody, retry_policy)
+        usage = answered.used[-1]
+        self._counted[f"{conversation} {len(messages)}"] = (usage.input_tokens or 0) + (usage.output_tokens or 0)
         return answered
+
+
+def _within(funds: Funds, request: TurnRequest) -> TurnRequest:
+    """Limit a request's output to what can be paid for, and ask for the answer if no further turn can."""
+
+    def call_of(each: TurnRequest) -> Call:
+        return Call(each.input_tokens(), each.max_tokens, each.counted_tokens)
+
+    if not request.must_use and funds.is_last(call_of(request)):
+        request = request.as_last("budget")
+    return replace(request, max_tokens=funds.output_tokens(call_of(request), is_last=bool(request.must_use)))
+
+
+def estimated_tokens(value: object) -> int:
+    """Return a high estimate of the tokens in a JSON value."""
+    return len(_TOKEN.findall(json.dumps(value, ensure_ascii=False, separators=(",", ":"))))
 
 
 def digest(*parts: object) -> str:

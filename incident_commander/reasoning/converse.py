@@ -1,28 +1,31 @@
 """Asks Claude and Nova through Bedrock's Converse API, for text or a structured answer, and validates the answer."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from decimal import Decimal
-from typing import Annotated, Any, TypeVar
+from functools import partial
+from typing import Any, TypeVar
 
-from pydantic import BaseModel, BeforeValidator, JsonValue, TypeAdapter, ValidationError
+from pydantic import BaseModel, JsonValue, TypeAdapter, ValidationError
 
 from ..aws import Aws, AwsError, AwsResponse, Camel, Denied, Rejected
 from ..domain.base import JsonObject, utc_now
 from ..domain.usage import AiService, Cost
 from .answer_cache import AnswerCache
-from .chat import ANSWER, TEMPLATE_TOKENS, ToolUse, Turn, TurnRequest, digest
+from .chat import ANSWER, CUT_REASONS, ToolUse, Turn, TurnRequest, digest
+from .costs.funds import TokenPrice
 from .costs.prices import Prices
-from .endpoints.dialect import Dialect
+from .endpoints.dialect import Dialect, verbatim
+from .endpoints.reasoning_blocks import decoded
 from .masking import Masks
-from .models import Models, ModelTask
+from .models import Model, Models, ModelTask
 from .prompts import Prompt
 from .reasoner import Candidate, Counted, Reply, Unusable
 from .router import Choice, Latencies, ordered
 
 A = TypeVar("A", bound=BaseModel)
 T = TypeVar("T")
-_Read = Callable[["_Response", Dialect], T]
+_Read = Callable[["_Response", Dialect, str], T]
 
 CONTEXT_TOKENS = 128_000
 """The context size of Nova Micro, which has the smallest context of the models in models.toml."""
@@ -46,6 +49,8 @@ class Converse:
     Args:
         latencies: The measured latencies.
         guardrail: The Bedrock guardrail to apply to every prompt and answer, if any.
+        parameters: Fields for the model's own API. They are sent only in conversations, and only to the model that
+            investigates, because the other models would refuse them.
     """
 
     def __init__(
@@ -55,12 +60,14 @@ class Converse:
         prices: Prices,
         latencies: Latencies,
         guardrail: Guardrail | None = None,
+        parameters: Mapping[str, JsonValue] | None = None,
     ) -> None:
         self._aws = aws
         self._models = models
         self._prices = prices
         self._latencies = latencies
         self._guardrail = guardrail
+        self._parameters = dict(parameters or {})
         self._cache: AnswerCache[tuple[_Response, Dialect]] = AnswerCache()
         self._dialects: dict[str, Dialect] = {}
 
@@ -79,22 +86,30 @@ class Converse:
             "inputSchema": {"json": inlined(form.model_json_schema())},
         }
         request = replace(self._request(task, prompt), tools=[tool], must_use=ANSWER)
-        return await self._candidates(request, lambda said, _: read(_in_form(said, form, prompt)), left_usd)
+        return await self._candidates(request, lambda said, *_: read(_in_form(said, form, prompt)), left_usd)
 
     async def context_tokens(self) -> int:
         """Return the context size in tokens that all Bedrock models support."""
         return CONTEXT_TOKENS
 
+    async def price(self, task: ModelTask) -> TokenPrice:
+        """Return the price of the model that is preferred for a task."""
+        id = self._preferred(task).id_in(await self._region())
+        return lambda inputs, outputs, cached: self._prices.of_tokens(id, inputs, outputs, utc_now(), cached=cached)
+
     async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> tuple[Candidate[Turn], ...]:
         """Return the candidate calls for one turn. They count as usage of `Strands`, which runs the conversation."""
-        return await self._candidates(request, lambda said, dialect: _turn(said, dialect, request), left_usd, "Strands")
+        return await self._candidates(request, partial(_turn, request), left_usd, "Strands")
 
     async def in_words(
         self, task: ModelTask, prompt: Prompt, read: Callable[[str], T], left_usd: Decimal | None
     ) -> tuple[Candidate[T], ...]:
         """Return the candidate calls that ask for a text answer. See `in_form` for the arguments."""
         request = self._request(task, prompt)
-        return await self._candidates(request, lambda said, _: read(_in_words(said, prompt)), left_usd)
+        return await self._candidates(request, lambda said, *_: read(_in_words(said, prompt)), left_usd)
+
+    def _preferred(self, task: ModelTask) -> Model:
+        return self._models.models[self._models.tasks[task].models[0]]
 
     def _request(self, task: ModelTask, prompt: Prompt) -> TurnRequest:
         rules = self._models.tasks[task]
@@ -111,7 +126,8 @@ class Converse:
             id = model.id_in(region)
             # A conversation sets its own limit, and the built-in models, which list their regions, do not think.
             limit = request.max_tokens if service or model.regions else max(request.max_tokens, THINKING_TOKENS)
-            found[id] = self._candidate(id, service or model.service, request, read, limit)
+            parameters = self._parameters if service and id == self._preferred("investigate").id_in(region) else {}
+            found[id] = self._candidate(id, service or model.service, request, read, limit, parameters)
             usd = self._most(id, request, request.max_tokens).usd
             choices[id] = Choice(id, usd, self._latencies.typical_ms(request.task, id))
         return tuple(found[each.model] for each in ordered(choices.values(), rules.prefer, rules.goal_ms, left_usd))
@@ -125,34 +141,38 @@ class Converse:
 
     def _most(self, id: str, request: TurnRequest, output_tokens: int) -> Cost:
         """Return the cost of a request if nothing can be read from the prompt cache."""
-        tokens = request.input_tokens() + TEMPLATE_TOKENS
+        tokens = request.input_tokens()
         written = tokens if Dialect(has_tool_choice=False).caches(request) else 0
         return self._prices.of_tokens(id, tokens, output_tokens, utc_now(), cached=(0, written))
 
     def _candidate(
-        self, id: str, service: AiService, request: TurnRequest, read: _Read[T], thinking_limit: int
+        self,
+        id: str,
+        service: AiService,
+        request: TurnRequest,
+        read: _Read[T],
+        thinking_limit: int,
+        parameters: JsonObject,
     ) -> Candidate[T]:
         key = digest(id, request.system, request.messages, request.tools, request.must_use, request.max_tokens)
         seconds = self._models.tasks[request.task].seconds
         tried: list[Dialect] = []
 
         async def call() -> Reply[T]:
-            tried.append(self._dialects.get(id, Dialect()))
+            tried[:] = [self._dialects.get(id, Dialect())]
             while True:
                 try:
-                    body = self._body(request, tried[-1], thinking_limit)
-                    said = await self._aws.read(_Response, VIA, "Converse", {"modelId": id, **body})
+                    body = self._body(id, request, tried[-1], thinking_limit, parameters)
+                    said = await self._aws.read(_Response, VIA, "Converse", body)
                 except (Rejected, Denied) as error:  # A model without a prompt cache denies access.
-                    if (other := tried[-1].after_refusal(str(error), may_drop_tools=False)) is None:
-                        raise
-                    tried.append(other)
+                    tried.append(_adapted(tried[-1], error, request))
                 else:
                     self._dialects[id] = replace(tried[-1], has_thinking=True)
                     return reply(said, tried[-1])
 
         def reply(said: _Response, dialect: Dialect) -> Reply[T]:
             def read_and_keep() -> T:
-                answer = read(said, dialect)
+                answer = read(said, dialect, id)
                 self._cache[key] = said, dialect
                 return answer
 
@@ -171,18 +191,25 @@ class Converse:
             hurried=request.seconds < seconds,
             model=id,
             most=self._most(id, request, thinking_limit),
-            most_tokens=request.input_tokens(bytes_per_token=2) + thinking_limit,
+            most_tokens=request.input_tokens() + thinking_limit,
             kept=lambda: reply(*kept) if (kept := self._cache.get(key)) else None,
             sent=lambda: len(tried),
         )
 
-    def _body(self, request: TurnRequest, dialect: Dialect, thinking_limit: int) -> dict[str, object]:
-        usual = {"maxTokens": request.max_tokens, "temperature": 0.0}
+    def _body(
+        self, id: str, request: TurnRequest, dialect: Dialect, thinking_limit: int, parameters: JsonObject
+    ) -> dict[str, object]:
+        usual = {"maxTokens": dialect.output_tokens(request.max_tokens), "temperature": 0.0}
         body: dict[str, Any] = {
+            "modelId": id,
             "system": [{"text": request.system}],
-            "messages": [each | {"content": [*map(_decoded, each["content"])]} for each in dialect.messages(request)],
-            "inferenceConfig": usual if dialect.has_temperature else {"maxTokens": thinking_limit},
+            "messages": [*map(decoded, dialect.messages(request, id))],
+            "inferenceConfig": usual
+            if dialect.has_temperature
+            else {"maxTokens": dialect.output_tokens(thinking_limit)},
         }
+        if parameters:
+            body["additionalModelRequestFields"] = parameters
         if request.tools:
             choice = {"tool": {"name": request.must_use}} if request.must_use else {"auto": {}}
             tools = {"tools": [{"toolSpec": each} for each in request.tools]}
@@ -192,13 +219,12 @@ class Converse:
         return body
 
 
-def _encoded(value: object) -> object:
-    return value.hex() if isinstance(value, bytes) else value
-
-
-def _decoded(block: dict[str, Any]) -> dict[str, Any]:
-    redacted = block.get("reasoningContent", {}).get("redactedContent")
-    return {"reasoningContent": {"redactedContent": bytes.fromhex(redacted)}} if redacted else block
+def _adapted(dialect: Dialect, error: AwsError, request: TurnRequest) -> Dialect:
+    """Return the dialect to try after a refusal. Raises the refusal if there is none."""
+    other = dialect.with_shorter_output(str(error), request) or dialect.after_refusal(str(error), may_drop_tools=False)
+    if other is None:
+        raise error
+    return other
 
 
 def inlined(schema: JsonObject) -> JsonObject:
@@ -227,7 +253,7 @@ class _ToolUse(Camel):
 class _Block(Camel):
     text: str | None = None
     tool_use: _ToolUse | None = None
-    reasoning_content: dict[str, Annotated[JsonValue, BeforeValidator(_encoded)]] | None = None
+    reasoning_content: dict[str, Any] | None = None
 
 
 class _Message(Camel):
@@ -297,7 +323,9 @@ def filled_in(form: type[A], said: JsonValue, masks: Masks) -> A:
         raise Unusable(f"{_where(first['loc'])}, after unmasking: {first['msg']}") from error
 
 
-def _turn(said: _Response, dialect: Dialect, request: TurnRequest) -> Turn:
+def _turn(request: TurnRequest, said: _Response, dialect: Dialect, id: str) -> Turn:
+    if said.stop_reason in CUT_REASONS:
+        return Turn(is_cut=True)
     _ended(said, "tool_use", "end_turn", "stop_sequence")
     content = said.output.message.content
     texts = tuple(block.text for block in content if block.text and block.text.strip())
@@ -305,8 +333,8 @@ def _turn(said: _Response, dialect: Dialect, request: TurnRequest) -> Turn:
     if not texts and not uses:
         raise Unusable("it said nothing")
     kept = (block for block in content if block.text in texts or block.tool_use or block.reasoning_content)
-    blocks = [block.model_dump(by_alias=True, exclude_none=True) for block in kept]  # Converse refuses blank text.
-    return Turn(texts=texts, uses=uses, verbatim=dialect.verbatim(request, blocks))
+    blocks = [block.model_dump(by_alias=True, exclude_none=True) for block in kept]
+    return Turn(texts=texts, uses=uses, verbatim=verbatim(dialect.messages(request, id)[-1], blocks, id))
 
 
 def _in_words(said: _Response, prompt: Prompt) -> str:

@@ -3,9 +3,9 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from typing import Annotated, Generic, Protocol, TypeVar
+from typing import Annotated, Generic, Protocol, Self, TypeVar
 
 from pydantic import Field
 
@@ -15,6 +15,7 @@ from ..domain.provenance import Provenance
 from ..domain.reasoning import Answered, Asked
 from ..domain.usage import FREE, UNPRICED, AiService, Cost, EndpointService, ReasoningTask, Usage
 from .costs.budget import Budget, OverBudget
+from .retries import MAX_RETRIES, MAX_TRIAL_RETRIES, is_brief_aws_error, retry_after_seconds, wait_seconds
 from .router import Latencies
 
 T = TypeVar("T")
@@ -37,11 +38,18 @@ class CallFailed(Exception):
     Attributes:
         is_down: Whether the next call is likely to fail too.
         sent: Whether the request reached the service.
+        retry_after: For a brief error, the seconds that the service asked to wait, or 0. None if the error is lasting.
     """
 
     def __init__(self, message: str, *, is_down: bool = True, sent: bool = True) -> None:
         super().__init__(message)
         self.is_down, self.sent = is_down, sent
+        self.retry_after: float | None = None
+
+    def as_brief(self, retry_after: float = 0) -> Self:
+        """Mark the error as one that is likely to pass, and return it."""
+        self.retry_after = retry_after
+        return self
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +81,7 @@ class Candidate(Generic[T]):
         hurried: Whether the timeout is shorter than usual. If so, a timeout does not mean that the service is down.
         most: The maximum cost of the call.
         kept: The cached answer to the same question, if there is one.
-        sent: The number of requests sent so far.
+        sent: The number of requests that the latest call has sent.
         most_tokens: The maximum number of tokens that the call may use. They count towards the daily token limit for
             models without a known price. If this is 0, that limit does not apply.
     """
@@ -103,10 +111,25 @@ class Recorder(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
+class RetryPolicy:
+    """How the brief errors of a call are treated, such as a rate limit or a dropped connection.
+
+    They open the circuit breaker only after retries have failed too.
+
+    Attributes:
+        until: The monotonic time until which the call is retried, and by which it ends. If this is None, the call is
+            made only once.
+    """
+
+    until: float | None
+
+
+@dataclass(frozen=True, slots=True)
 class _Question:
     task: ReasoningTask
     asked: Asked
     fell_back: str
+    retry_policy: RetryPolicy | None
 
 
 class Reasoner:
@@ -145,16 +168,20 @@ class Reasoner:
         asked: Asked,
         candidates: Iterable[Candidate[T]],
         local: Callable[[], Awaitable[T]],
+        retry_policy: RetryPolicy | None = None,
     ) -> Answered[T]:
         """Return the first valid answer, trying the candidates in their order and then the local fallback.
 
         A failing service never causes an exception. Instead, the result's usage records contain each failed call and
         the reason for the fallback.
+
+        Args:
+            retry_policy: How brief errors are treated. Without it, they count like any other failure of a service.
         """
         used: list[Usage] = []
         why: list[str] = []
         for candidate in candidates:
-            question = _Question(task, asked, "; ".join(why))
+            question = _Question(task, asked, "; ".join(why), retry_policy)
             answer = await self._try(question, candidate, used)
             if isinstance(answer, _Failed):
                 why.append(f"{candidate.name}: {answer.reason}")
@@ -177,23 +204,37 @@ class Reasoner:
         return Answered(value, LOCAL, (*used, usage))
 
     async def _try(self, question: _Question, candidate: Candidate[T], used: list[Usage]) -> "_Succeeded[T] | _Failed":
-        if self._is_disconnected:
-            return _Failed("An admin has disconnected or replaced this model.")
         kept = candidate.kept()
-        if kept is not None:
+        if kept is not None and not self._is_disconnected:
             return await self._call(question, candidate, used, kept)
         breaker = self._breakers.setdefault(candidate.name, self._breaker())
-        try:
-            async with self._budget.reserved(question.asked.incident_id, candidate.most, candidate.most_tokens):
-                breaker.enter()
-                outcome = await self._call(question, candidate, used, None)
-        except (BreakerOpen, OverBudget) as refused:
-            return _Failed(str(refused))
+        until = question.retry_policy.until if question.retry_policy else None
+        max_retries = MAX_TRIAL_RETRIES if breaker.open else MAX_RETRIES
+        outcome = await self._attempt(question, _hurried(candidate, until), used, breaker)
+        retries = 0
+        while retries < max_retries and (wait := _wait_seconds(outcome, retries, until)) is not None:
+            await asyncio.sleep(wait)
+            retries += 1
+            outcome = await self._attempt(question, _hurried(candidate, until), used, None)
         if not isinstance(outcome, _Failed) or outcome.down is False:
             breaker.worked()
-        elif outcome.down:
+        elif outcome.down and not _is_excused(outcome, question, retries):
             breaker.failed(outcome.reason)
         return outcome
+
+    async def _attempt(
+        self, question: _Question, candidate: Candidate[T], used: list[Usage], breaker: Breaker | None
+    ) -> "_Succeeded[T] | _Failed":
+        """Make one call if the budget and the circuit breaker allow it. The budget is reserved only during the call."""
+        if self._is_disconnected:
+            return _Failed("An admin has disconnected or replaced this model.", down=None)
+        try:
+            async with self._budget.reserved(question.asked.incident_id, candidate.most, candidate.most_tokens):
+                if breaker is not None:
+                    breaker.enter()
+                return await self._call(question, candidate, used, None)
+        except (BreakerOpen, OverBudget) as refused:
+            return _Failed(str(refused), down=None)
 
     async def _call(
         self, question: _Question, candidate: Candidate[T], used: list[Usage], kept: Reply[T] | None
@@ -210,12 +251,8 @@ class Reasoner:
         except TimeoutError:
             late = f"gave no answer within {candidate.seconds:.3g} s"
             outcome = _Failed(late, down=None if candidate.hurried else True)
-        except AwsError as error:
-            sent = error.sent
-            outcome = _Failed(str(error), down=not isinstance(error, (Rejected, BadAnswer)))
-        except CallFailed as error:
-            sent = error.sent
-            outcome = _Failed(str(error), down=error.is_down)
+        except (AwsError, CallFailed) as error:
+            sent, outcome = error.sent, _failure(error)
         except Unusable as error:
             outcome = _Failed(str(error))
         reason = outcome.reason if isinstance(outcome, _Failed) else ""
@@ -255,11 +292,39 @@ class _Failed:
     """Why there is no answer.
 
     Attributes:
-        down: Whether the next call is likely to fail too, or None if the timeout was too short to tell.
+        down: Whether the next call is likely to fail too, or None if this call does not show that.
+        retry_after: See `CallFailed`.
     """
 
     reason: str
     down: bool | None = False
+    retry_after: float | None = None
+
+
+def _failure(error: AwsError | CallFailed) -> _Failed:
+    if isinstance(error, CallFailed):
+        return _Failed(str(error), error.is_down, error.retry_after)
+    retry_after = retry_after_seconds(error.headers) if is_brief_aws_error(error) else None
+    return _Failed(str(error), not isinstance(error, (Rejected, BadAnswer)), retry_after)
+
+
+def _wait_seconds(outcome: _Succeeded[T] | _Failed, retries: int, until: float | None) -> float | None:
+    """Return the wait before a call is made again, or None if it is not made again."""
+    if until is None or not isinstance(outcome, _Failed) or outcome.retry_after is None:
+        return None
+    return wait_seconds(retries, outcome.retry_after, until - time.monotonic())
+
+
+def _is_excused(failure: _Failed, question: _Question, retries: int) -> bool:
+    """Return whether a failure is a single brief error, which does not show that the service is down."""
+    return question.retry_policy is not None and failure.retry_after is not None and not retries
+
+
+def _hurried(candidate: Candidate[T], until: float | None) -> Candidate[T]:
+    """Shorten a call's timeout to the time that is left."""
+    if until is None or (seconds_left := max(until - time.monotonic(), 0)) >= candidate.seconds:
+        return candidate
+    return replace(candidate, seconds=seconds_left, hurried=True)
 
 
 async def _place(candidate: Candidate[T]) -> Place:

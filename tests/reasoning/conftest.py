@@ -1,8 +1,13 @@
 """A database for the usage records."""
 
+import platform
+
 import pytest
 
 from ..store.databases import opened
+
+# OpenAI's client asks for this in its first request. It starts a process once, which a quick test may not do.
+platform.platform()
 
 
 @pytest.fixture

@@ -25,8 +25,12 @@ platform.platform()
 class HttpError(Exception):
     """Raised by a script or by `ModelServer.check`: the server answers with this error."""
 
-    def __init__(self, status: int, message: str, **more: object) -> None:
-        self.status, self.body = status, {"error": {"message": message, **more}}
+    def __init__(self, status: int, message: str, headers: dict[str, str] | None = None, **more: object) -> None:
+        self.status, self.body, self.headers = status, {"error": {"message": message, **more}}, headers
+
+
+class Drop(Exception):
+    """Raised by a script: the server closes the connection without an answer."""
 
 
 class Hang(Exception):
@@ -106,7 +110,10 @@ def model_server(script: Script, **options: object) -> Iterator[ModelServer]:
                 server.sent.append(sent := _read(request.body))
                 said = server.script(sent)
             except HttpError as error:
-                return self._json(error.status, error.body)
+                return self._json(error.status, error.body, error.headers)
+            except Drop:
+                self.close_connection = True
+                return None
             except Hang:
                 stopped.wait()
                 return None
@@ -130,8 +137,10 @@ def model_server(script: Script, **options: object) -> Iterator[ModelServer]:
             if "/chat/" in self.path:
                 self.wfile.write(b"data: [DONE]\n\n")
 
-        def _json(self, status: int, body: object) -> None:
+        def _json(self, status: int, body: object, headers: dict[str, str] | None = None) -> None:
             self.send_response(status)
+            for name, value in (headers or {}).items():
+                self.send_header(name, value)
             self.send_header("content-type", "application/json")
             self.end_headers()
             self.wfile.write(json.dumps(body).encode())

@@ -14,6 +14,7 @@ from incident_commander.reasoning.endpoints.check import check_endpoint
 from incident_commander.reasoning.endpoints.context_size import ContextSize
 from incident_commander.reasoning.endpoints.endpoint import endpoint_of
 from incident_commander.reasoning.endpoints.provider import EndpointProvider
+from incident_commander.reasoning.retries import MAX_RETRIES
 
 from .endpoints import ASKED, services_of, turn
 from .incident import DATABASE, OVERVIEW, TELEMETRY_TOOLS
@@ -186,14 +187,19 @@ async def test_a_model_that_ignores_its_tools_is_asked_for_json_and_both_calls_a
         ('<tool_call>{"name": "search_logs", "arguments": "{}"}</tool_call>', ToolUse(name="search_logs", input={})),
         (ToolUse(name=ANSWER, input='{"role": NaN'), ToolUse(name=ANSWER, input='{"role": NaN')),
         ("<think>It never ends", None),
-        ("x" * 21_000, None),
     ],
-    ids=["thinking", "tagged", "malformed", "only thinking", "endless"],
+    ids=["thinking", "tagged", "malformed", "only thinking"],
 )
 async def test_untidy_answers_are_read_or_rejected(database, said, read):
     with model_server(lambda sent: said) as server:
         answered = await turn(services_of(server, database, ai_tool_calling="native"))
     assert answered.value == Turn(uses=(read,) if read else ())
+
+
+async def test_an_endless_answer_is_cut_off(database):
+    with model_server(lambda sent: "x" * 21_000) as server:
+        answered = await turn(services_of(server, database, ai_tool_calling="native"))
+    assert answered.value == Turn(is_cut=True)
 
 
 async def test_chunks_without_a_delta_and_calls_with_one_index_are_read(database):
@@ -219,14 +225,14 @@ async def test_chunks_without_a_delta_and_calls_with_one_index_are_read(database
         (HttpError(503, f"Loading for {KEY}\x1b[2J"), "failed with HTTP 503"),
     ],
 )
-async def test_a_failure_has_a_remedy_is_not_repeated_and_pauses_the_model(database, api, error, remedy):
+async def test_a_failure_has_a_remedy_is_repeated_only_if_brief_and_pauses_the_model(database, api, error, remedy):
     def script(sent):
         raise error
 
     with model_server(script) as server:
         services = services_of(server, database, ai=api, ai_api_key=KEY)
         first, second = await turn(services), await turn(services)
-        assert len(server.requests) == 1
+        assert len(server.requests) == (1 + MAX_RETRIES if error.status in (429, 503) else 1)
         row = await check_endpoint(services.endpoint)
     assert (first.value, second.value, row.result) == (Turn(), Turn(), "down")
     assert all(remedy in each for each in (first.fell_back, second.fell_back, row.detail))
@@ -279,7 +285,7 @@ async def test_a_question_that_is_too_long_is_shortened_and_asked_again(database
 @pytest.mark.parametrize("counts", [True, False])
 async def test_a_model_without_a_price_stops_at_the_days_tokens_also_after_a_restart(database, counts):
     with model_server(lambda sent: VERDICT, counts=counts) as server:
-        answers = [await turn(services_of(server, database, ai_budget_day_tokens=800)) for _ in range(2)]
+        answers = [await turn(services_of(server, database, ai_budget_day_tokens=1_800)) for _ in range(2)]
     assert (answers[0].value.uses, len(server.requests)) == ((VERDICT,), 1)
     assert "raise IC_AI_BUDGET_DAY_TOKENS" in answers[1].fell_back
 
@@ -288,13 +294,13 @@ async def test_a_model_without_a_price_stops_at_the_days_tokens_also_after_a_res
 async def test_a_model_with_a_price_stops_at_the_budget_in_dollars(database, counts):
     prices = {"ai_price_input_usd": 100, "ai_price_output_usd": 200, "ai_budget_day_tokens": 0}
     with model_server(lambda sent: VERDICT, counts=counts) as server:
-        services = services_of(server, database, **prices, ai_budget_incident_usd="0.24")
+        services = services_of(server, database, **prices, ai_budget_incident_usd="0.23")
         (usage,), refused = (await turn(services)).used, await turn(services)
     assert "raise IC_AI_BUDGET_INCIDENT_USD" in refused.fell_back
     if counts:
         assert usage.cost.usd == Decimal(usage.input_tokens + 2 * usage.output_tokens) / 10_000
     else:
-        assert (usage.input_tokens, usage.cost.basis[:14]) == (None, "an upper limit")
+        assert (usage.input_tokens, usage.cost.basis[:15]) == (None, "a high estimate")
 
 
 @pytest.mark.parametrize(

@@ -10,9 +10,16 @@ from typing import Protocol
 from ...domain.base import IncidentId, Value
 from ...domain.usage import Cost
 
+_CALL_MAY = ", and the call may"
+
 
 class OverBudget(Exception):
     """A call could exceed the remaining budget. The message names the budget and explains how to increase it."""
+
+
+def is_too_large(reason: str) -> bool:
+    """Return whether a failure's reason says that some budget is left, but not enough for a call of that size."""
+    return _CALL_MAY in reason
 
 
 class Spending(Protocol):
@@ -67,6 +74,13 @@ class Budget:
         """
         return min((most for _, most, _ in await self._lefts(incident_id)), default=None)
 
+    async def tokens_left(self) -> int | None:
+        """Return the day's remaining tokens for models without a known price, or None if there is no limit."""
+        if self._limits.day_tokens is None:
+            return None
+        held = sum(count for _, _, count in self._under_way)
+        return self._limits.day_tokens - held - await self._spending.unpriced_tokens(midnight(self._now()))
+
     @asynccontextmanager
     async def reserved(self, incident_id: IncidentId | None, most: Cost, most_tokens: int = 0) -> AsyncIterator[None]:
         """Reserve the maximum cost of a call until the `with` block ends.
@@ -84,8 +98,8 @@ class Budget:
                 if left <= 0 or usd > left:
                     raise OverBudget(
                         f"{max(left, Decimal(0)):f} USD are left of the {name} budget"
-                        + (f", and the call may cost {usd:f}" if left > 0 else "")
-                        + f"; raise {setting}, or wait"
+                        + (f"{_CALL_MAY} cost {usd:f}" if left > 0 else "")
+                        + f"; raise {setting}"
                     )
             await self._check_tokens(tokens)
             held = (incident_id, usd, tokens)
@@ -96,19 +110,15 @@ class Budget:
             self._under_way.remove(held)
 
     async def _check_tokens(self, tokens: int) -> None:
-        limit = self._limits.day_tokens
-        if not tokens or limit is None:
-            return
-        held = sum(count for _, _, count in self._under_way)
-        left = limit - held - await self._spending.unpriced_tokens(midnight(self._now()))
-        if tokens > left:
+        if tokens and (left := await self.tokens_left()) is not None and tokens > left:
             raise OverBudget(
-                f"{max(left, 0):,} tokens are left of the day's budget, and the call may use {tokens:,}; "
-                "raise IC_AI_BUDGET_DAY_TOKENS, or wait"
+                f"{max(left, 0):,} tokens are left of the day's budget"
+                + (f"{_CALL_MAY} use {tokens:,}" if left > 0 else "")
+                + "; raise IC_AI_BUDGET_DAY_TOKENS, or wait"
             )
 
     async def _lefts(self, incident_id: IncidentId | None) -> list[tuple[str, Decimal, str]]:
-        """Return the remaining amount of each budget, with the budget's name and setting."""
+        """Return the remaining amount of each budget, with the budget's name and the setting to raise."""
         found = []
         if self._limits.incident_usd is not None and incident_id is not None:
             held = sum((usd for whose, usd, _ in self._under_way if whose == incident_id), Decimal(0))
@@ -117,5 +127,5 @@ class Budget:
         if self._limits.day_usd is not None:
             held = sum((usd for _, usd, _ in self._under_way), Decimal(0))
             spent = await self._spending.since(midnight(self._now()))
-            found.append(("day's", self._limits.day_usd - spent - held, "IC_AI_BUDGET_DAY_USD"))
+            found.append(("day's", self._limits.day_usd - spent - held, "IC_AI_BUDGET_DAY_USD, or wait"))
         return found

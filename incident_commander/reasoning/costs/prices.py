@@ -1,6 +1,7 @@
 """Computes the cost of a call, using a public price list for tokens and a dated price file for other units."""
 
 from collections.abc import Mapping
+from contextlib import suppress
 from datetime import date, datetime
 from decimal import Decimal
 from functools import cache
@@ -15,6 +16,9 @@ from ...domain.files.toml import load_toml
 from ...domain.usage import Cost
 
 PRICES_FILE = Path(__file__).with_name("prices.toml")
+
+MIN_LISTED_CONTEXT_TOKENS = 32_000
+"""The context size to assume for a model that the price list has without one. Current models have at least this."""
 
 UnitService = Literal["guardrails", "agent_memory"]
 
@@ -91,6 +95,28 @@ class Prices:
             return Cost()
         usd = sum((prices.usd[name] * count for name, count in counted.items()), Decimal(0))
         return Cost(usd=usd, price="assumed", basis=prices.basis)
+
+
+@cache
+def listed_context_tokens(model: str, url: str) -> int | None:
+    """Return the context size that the price list gives for a model, or None if the list does not know the model.
+
+    The entry of the provider at `url` is preferred. The first call blocks, so make it in a thread.
+    """
+    from genai_prices import Usage, calc_price
+
+    name = model.rpartition("/")[2]  # Gateways put the provider in front of the name.
+    searches: tuple[tuple[str, dict[str, Any]], ...] = (
+        (model, {"provider_api_url": url}),
+        (name, {}),
+        (model, {"provider_id": "openrouter"}),
+        (name, {"provider_id": "aws"}),
+    )
+    sizes = []
+    for searched, provider in searches:
+        with suppress(LookupError):
+            sizes.append(calc_price(Usage(), searched, **provider).model.context_window)
+    return next(filter(None, sizes), MIN_LISTED_CONTEXT_TOKENS) if sizes else None
 
 
 def load_prices(path: Path = PRICES_FILE) -> Prices:

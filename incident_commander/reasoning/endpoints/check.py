@@ -6,7 +6,7 @@ import time
 from ...domain.base import JsonObject
 from ...domain.health import HealthRow
 from ...domain.texts.wording import exact_usd
-from ..chat import ANSWER, Turn, TurnRequest
+from ..chat import ANSWER, TOO_LITTLE_ROOM, Turn, TurnRequest
 from ..reasoner import CallFailed, Reply, Unusable
 from .context_size import LEAST_TOKENS, Size
 from .provider import EndpointProvider
@@ -73,7 +73,7 @@ async def _ask(provider: EndpointProvider) -> Reply[Turn]:
         try:
             if any(isinstance(use.input, dict) and "ready" in use.input for use in reply.read().uses):
                 return reply
-            problem = wrong_form
+            problem = Unusable(TOO_LITTLE_ROOM) if reply.read().is_cut else wrong_form
         except Unusable as error:
             problem = error
     raise problem

@@ -8,13 +8,17 @@ from typing import Any
 
 import httpx
 
+from ..costs.prices import listed_context_tokens
 from .endpoint import Endpoint
 from .http import certificates, client_for
 
 LEAST_TOKENS = 4_096
 """The minimum context size for an investigation, which is also Ollama's smallest default."""
 UNKNOWN_TOKENS, GATEWAY_TOKENS, VENDOR_TOKENS = 8_192, 32_000, 128_000
-"""The sizes to assume for a server that reports none, for another server with Anthropic's API, and for a vendor."""
+"""The sizes to assume for an unknown model: on any server, on another server with Anthropic's API, and at a vendor.
+
+No known model is assumed to have more than `VENDOR_TOKENS` either, which is more than an investigation uses.
+"""
 _ASKING_SECONDS, _VALID_SECONDS = 5.0, 600.0
 
 
@@ -29,7 +33,8 @@ class Size:
 class ContextSize:
     """Determines the context size of an endpoint's model.
 
-    The order of precedence is the configured size, the size that the server reports, and a conservative default.
+    The order of precedence is the configured size, the size that the server reports, the size of a known model, and a
+    conservative default.
     """
 
     def __init__(self, endpoint: Endpoint) -> None:
@@ -45,12 +50,12 @@ class ContextSize:
         if endpoint.context_tokens is not None:
             return Size(endpoint.context_tokens, "set by IC_AI_CONTEXT_TOKENS")
         if endpoint.vendor or endpoint.api == "anthropic":
-            return Size(VENDOR_TOKENS if endpoint.vendor else GATEWAY_TOKENS, "assumed")
+            return await self._assumed(VENDOR_TOKENS if endpoint.vendor else GATEWAY_TOKENS)
         try:
             reported = await _reported(endpoint)
         except (httpx.HTTPError, TimeoutError):  # The request to the model that follows reports the problem.
-            return Size(UNKNOWN_TOKENS, "assumed")
-        return self._remember(reported or Size(UNKNOWN_TOKENS, "assumed"))
+            return await self._assumed(UNKNOWN_TOKENS)
+        return self._remember(reported or await self._assumed(UNKNOWN_TOKENS))
 
     async def overflowed(self, reported_tokens: int | None) -> None:
         """Reduce the context size after the server rejected a request as too long."""
@@ -60,6 +65,10 @@ class ContextSize:
         else:
             smaller = max(min(tokens, 2 * UNKNOWN_TOKENS) // 2, min(tokens, LEAST_TOKENS))
             self._remember(Size(smaller, "reduced after a request was too long"))
+
+    async def _assumed(self, otherwise: int) -> Size:
+        listed = await asyncio.to_thread(listed_context_tokens, self._endpoint.model, self._endpoint.url)
+        return Size(min(listed, VENDOR_TOKENS), "assumed for this model") if listed else Size(otherwise, "assumed")
 
     def _remember(self, size: Size) -> Size:
         self._known, self._valid_until = size, time.monotonic() + _VALID_SECONDS

@@ -6,10 +6,25 @@ from typing import Any, Literal
 
 from ...domain.base import JsonObject
 from ..chat import TurnRequest
+from .reasoning_blocks import encoded, for_model, is_returned, without_reasoning
 
+SAFE_OUTPUT_TOKENS = 4_000
+"""An output limit that every model with a large context accepts."""
+_TOOLS = r"(tools|tool[ _-]?(use|calls?|calling)|functions|function[ _-]call(s|ing))"
 _NO_TOOLS = re.compile(
     r"--jinja|--enable-auto-tool-choice|--tool-call-parser"  # llama.cpp and vLLM name the flag that they lack.
-    r"|\btools\b|tool[ _]?(use|call)|function[ _]call|functions are not supported"
+    rf"|(not|n't|no endpoints found that) support (the )?\W?{_TOOLS}\b(?![.\[]\w)"
+    rf"|(?<!parallel.)\b{_TOOLS}\W?( param\w*)? (is |are )?(currently )?"
+    r"(not (yet )?(supported|enabled|allowed)|unsupported)"
+    r"|(unknown|unrecognized|unsupported|unexpected) [a-z ]*(param\w*|argument|field)[a-z ]*\W+tools\b(?![.\[]\w)"
+    r"|\btools\W+(msg\W+)?extra (inputs|fields)"
+)
+"""Matches an error that says that a server has no tool calling, and no error about one tool or one call."""
+_OUTPUT_LIMIT = re.compile(r"max_(completion_|new_|output_)?tokens|max(imum)? ?(output ?)?tokens|request too large")
+_WANTS_REASONING = re.compile(r"reasoning_content.*(passed back|missing)|missing.{0,3}reasoning_content")
+_REFUSES_REASONING = re.compile(
+    r"thinking[`_ ]{1,2}block|reasoning[ _]?(content|details)|[.'\"`]reasoning['\"`:]|extra_content"
+    r"|(invalid|corrupted) thought.signature"
 )
 _CACHE_POINT = {"cachePoint": {"type": "default"}}
 
@@ -21,6 +36,8 @@ class Dialect:
     Attributes:
         has_tools: Whether the server supports tool calls. If it does not, the model writes its tool calls as JSON text.
         has_thinking: Whether the model's earlier thinking is sent back. A refusal applies to only one request.
+        requires_reasoning: Whether every earlier answer needs the field `reasoning_content`, as for DeepSeek.
+        max_output_tokens: The longest answer that may be requested, or None if no limit is known.
         may_reason: False if the model accepts tools only with `reasoning_effort` set to `none`.
         limit_name: The name of the parameter that limits the length of the answer. Ollama accepts only `max_tokens`,
             and OpenAI's reasoning models accept only `max_completion_tokens`.
@@ -34,6 +51,8 @@ class Dialect:
     has_system_role: bool = True
     has_cache_points: bool = True
     has_thinking: bool = True
+    requires_reasoning: bool = False
+    max_output_tokens: int | None = None
     may_reason: bool = True
     limit_name: Literal["max_tokens", "max_completion_tokens"] = "max_tokens"
     json_format: Literal["json_schema", "json_object", ""] = "json_schema"
@@ -41,26 +60,57 @@ class Dialect:
     def after_refusal(self, message: str, *, may_drop_tools: bool) -> "Dialect | None":
         """Return the dialect without the feature that an error message refuses, or None if it mentions none."""
         said = message.lower()
+        return (
+            self._without_parameter(said)
+            or self._with_other_messages(said)
+            or self._with_other_calls(said, may_drop_tools)
+        )
+
+    def with_shorter_output(self, message: str, request: TurnRequest) -> "Dialect | None":
+        """Return the dialect with the output limit that an error message asks for, or None if it asks for none."""
+        said, refused = message.lower(), self.output_tokens(request.max_tokens)
+        is_other_fault = re.search(r"unsupported|not supported|instead|budget_tokens", said)
+        if refused <= SAFE_OUTPUT_TOKENS or is_other_fault or not _OUTPUT_LIMIT.search(said):
+            return None
+        numbers = (int(each) for each in re.findall(r"\b\d{4,6}\b", said))
+        return replace(self, max_output_tokens=max([SAFE_OUTPUT_TOKENS, *(each for each in numbers if each < refused)]))
+
+    def output_tokens(self, wanted: int) -> int:
+        """Return the output limit to send."""
+        return min(wanted, self.max_output_tokens or wanted)
+
+    def _without_parameter(self, said: str) -> "Dialect | None":
         if self.limit_name == "max_tokens" and "max_completion_tokens" in said:
             return replace(self, limit_name="max_completion_tokens")
         if self.has_temperature and "temperature" in said:
             return replace(self, has_temperature=False)
         if self.has_stream_options and "stream_options" in said:
             return replace(self, has_stream_options=False)
+        return None
+
+    def _with_other_messages(self, said: str) -> "Dialect | None":
         if self.has_system_role and re.search(r"system role|does not support 'system'|roles must alternate", said):
             return replace(self, has_system_role=False)
         if self.has_cache_points and re.search(r"cachepoint|cache_control|prompt caching", said):
             return replace(self, has_cache_points=False)
-        if self.has_thinking and re.search(r"thinking`? block|reasoning ?content", said):
+        if _WANTS_REASONING.search(said):
+            return None if self.requires_reasoning else replace(self, requires_reasoning=True)
+        if self.has_thinking and _REFUSES_REASONING.search(said):
             return replace(self, has_thinking=False)
-        if self.has_tools and self.has_tool_choice and re.search(r"tool[ _]?choice", said):
+        return None
+
+    def _with_other_calls(self, said: str, may_drop_tools: bool) -> "Dialect | None":
+        if not self.has_tools:
+            if self.json_format and re.search(r"response_format|json_object|schema|grammar", said):
+                return replace(self, json_format="json_object" if self.json_format == "json_schema" else "")
+            return None
+        if self.has_tool_choice and re.search(r"tool[ _]?choice", said):
             return replace(self, has_tool_choice=False)
-        if self.has_tools and self.may_reason and "reasoning_effort" in said and _NO_TOOLS.search(said):
+        if self.may_reason and "reasoning_effort" in said and re.search(_TOOLS, said):
             return replace(self, may_reason=False)
-        if self.has_tools and may_drop_tools and (_NO_TOOLS.search(said) or (not self.may_reason and "'none'" in said)):
+        must_reason = not self.may_reason and "'none'" in said
+        if may_drop_tools and (must_reason or _NO_TOOLS.search(said)):
             return replace(self, has_tools=False, may_reason=True)
-        if not self.has_tools and self.json_format and re.search(r"response_format|json_object|schema|grammar", said):
-            return replace(self, json_format="json_object" if self.json_format == "json_schema" else "")
         return None
 
     def caches(self, request: TurnRequest) -> bool:
@@ -68,23 +118,27 @@ class Dialect:
         is_conversation = len(request.messages) > 1 or (request.task == "investigate" and not request.must_use)
         return self.has_cache_points and is_conversation and not (request.must_use and self.has_tool_choice)
 
-    def messages(self, request: TurnRequest) -> list[Any]:
+    def history(self, request: TurnRequest, origin: str) -> list[Any]:
+        """Return a request's messages with the reasoning that the model named `origin` gets back."""
+        messages = [for_model(each, origin) for each in request.messages]
+        return messages if self.has_thinking else [*map(without_reasoning, messages)]
+
+    def messages(self, request: TurnRequest, origin: str) -> list[Any]:
         """Return the messages for Bedrock or Anthropic. A tool that cannot be forced is requested in words."""
-        messages: list[Any] = list(request.messages)
-        if not self.has_thinking:
-            messages = [_without("reasoningContent", each) for each in messages]
+        *earlier, last = self.history(request, origin)
         added: list[object] = [_CACHE_POINT] if self.caches(request) else []
         if request.must_use and not self.has_tool_choice:
             added.append({"text": f"Reply only by calling the tool `{request.must_use}`."})
-        return [*messages[:-1], messages[-1] | {"content": [*messages[-1]["content"], *added]}]
-
-    def verbatim(self, request: TurnRequest, content: list[Any]) -> tuple[JsonObject, ...]:
-        """Return the value of `Turn.verbatim` for an answer with the given content blocks."""
-        thoughts = (block.get("reasoningContent", {}) for block in content)
-        if not any("redactedContent" in each or each.get("reasoningText", {}).get("signature") for each in thoughts):
-            return ()
-        return _without("cachePoint", self.messages(request)[-1]), {"role": "assistant", "content": content}
+        return [*earlier, last | {"content": [*last["content"], *added]}]
 
 
-def _without(kind: str, message: dict[str, Any]) -> JsonObject:
-    return message | {"content": [block for block in message["content"] if kind not in block]}
+def verbatim(last_sent: dict[str, Any], content: list[Any], origin: str) -> tuple[JsonObject, ...]:
+    """Return the value of `Turn.verbatim` for an answer with the given content blocks, from the model `origin`."""
+    if not any(map(is_returned, content)):
+        return ()
+    question = last_sent | {"content": [block for block in last_sent["content"] if "cachePoint" not in block]}
+    kept = [
+        encoded(block) for block in content if "text" not in block or block["text"].strip()
+    ]  # Blank text is refused.
+    answer: dict[str, Any] = {"role": "assistant", "content": kept, "origin": origin}
+    return question, answer

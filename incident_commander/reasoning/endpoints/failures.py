@@ -1,7 +1,7 @@
 """Explains why a request to an endpoint failed, and what to do about it."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ..investigation.citations import printable
 from ..masking import Masks
@@ -33,11 +33,13 @@ class Refused(Exception):
         status: The HTTP status. It is 200 if the error arrived in the middle of a streamed response.
         message: The server's own explanation.
         body: The whole body of the response.
+        headers: The headers of the response, with names in lower case.
     """
 
     status: int
     message: str
     body: str = ""
+    headers: dict[str, str] = field(default_factory=dict, repr=False)
 
     def says(self, pattern: re.Pattern[str]) -> bool:
         """Return whether the server's explanation, or the rest of its response, matches a pattern."""

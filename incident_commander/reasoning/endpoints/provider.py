@@ -9,11 +9,14 @@ from typing import TYPE_CHECKING
 
 from ...domain.base import utc_now
 from ...domain.usage import UNPRICED, Cost
-from ..chat import TEMPLATE_TOKENS, ToolUse, Turn, TurnRequest
+from ..chat import CUT_REASONS, ToolUse, Turn, TurnRequest, estimated_tokens
+from ..costs.funds import TokenPrice
 from ..costs.prices import Prices
-from ..reasoner import Candidate, Reply, Unusable
+from ..models import ModelTask
+from ..reasoner import CallFailed, Candidate, Reply, Unusable
+from ..retries import is_brief_response, retry_after_seconds
 from .context_size import ContextSize
-from .dialect import Dialect
+from .dialect import SAFE_OUTPUT_TOKENS, Dialect, verbatim
 from .endpoint import Endpoint
 from .failures import Refused, explained
 from .http import certificates
@@ -22,14 +25,7 @@ from .json_calls import call_in, parsed, without_thinking
 if TYPE_CHECKING:
     from .streams import Streamed
 
-_FILTERED = "The provider's content filter blocked the answer."
-_STOPPED = {
-    "max_tokens": "The model reached its limit of output tokens. If it is a reasoning model, reduce its reasoning "
-    "with IC_AI_PARAMETERS.",
-    "model_context_window_exceeded": "The answer did not fit into the model's context.",
-    "content_filtered": _FILTERED,
-    "refusal": _FILTERED,
-}
+_FILTERED_REASONS = ("content_filtered", "refusal")
 
 
 class EndpointProvider:
@@ -44,7 +40,7 @@ class EndpointProvider:
         self.dialect = Dialect(has_tools=endpoint.tool_calling != "json")
         self.has_answered = False
         self._prices = prices
-        self._has_called_tool = False
+        self._has_called_tool = self._was_cut = False
 
     def load(self) -> Callable[[Endpoint, Dialect, TurnRequest], Awaitable["Streamed"]]:
         """Return the function that sends a request. The first call blocks for seconds, so make it in a thread."""
@@ -57,6 +53,11 @@ class EndpointProvider:
 
     async def context_tokens(self) -> int:
         return (await self.context.get()).tokens
+
+    async def price(self, task: ModelTask) -> TokenPrice:
+        """Return the price of the endpoint's model, which does every task."""
+        await asyncio.to_thread(self.load)
+        return self._cost
 
     async def turn(self, request: TurnRequest, left_usd: Decimal | None) -> Iterable[Candidate[Turn]]:
         """Return the calls to try for one turn."""
@@ -72,24 +73,19 @@ class EndpointProvider:
             yield self._candidate(request, ends, False)
 
     def _candidate(self, request: TurnRequest, ends: float, is_trial: bool) -> Candidate[Turn]:
-        endpoint, send = self.endpoint, self.load()
-        most_input = request.input_tokens() + TEMPLATE_TOKENS
+        endpoint = self.endpoint
+        most_input = request.input_tokens()
         most = self._cost(most_input, request.max_tokens, (0, most_input))
         seconds_left = max(ends - time.monotonic(), 0)
         tried: list[Dialect] = []
 
         async def call() -> Reply[Turn]:
-            tried.append(self.dialect)
-            while True:
-                try:
-                    streamed = await send(endpoint, tried[-1], request)
-                    break
-                except Refused as refused:
-                    tried.append(await self._adapted(tried[-1], refused))
+            tried[:] = [self.dialect]
+            streamed = await self._send(request, tried)
             ignored_tools = self._learn(tried[-1], streamed)
             return Reply(
-                read=lambda: _turn(streamed, request, tried[-1], must_call=is_trial and ignored_tools),
-                cost=self._charged(streamed, most),
+                read=lambda: _turn(streamed, request, must_call=is_trial and ignored_tools),
+                cost=self._charged(streamed, request),
                 input_tokens=streamed.input_tokens,
                 output_tokens=streamed.output_tokens,
             )
@@ -103,40 +99,65 @@ class EndpointProvider:
             hurried=seconds_left < endpoint.request_seconds,
             model=endpoint.model,
             most=most,
-            most_tokens=request.input_tokens(bytes_per_token=2) + request.max_tokens,
+            most_tokens=most_input + request.max_tokens,
             sent=lambda: len(tried),
         )
+
+    async def _send(self, request: TurnRequest, tried: list[Dialect]) -> "Streamed":
+        """Send a request in the last dialect of `tried`, and add another dialect for as long as one may help."""
+        send = self.load()
+        while True:
+            try:
+                return await send(self.endpoint, tried[-1], request)
+            except Refused as refused:
+                tried.append(await self._adapted(tried[-1], refused, request))
+            except CallFailed as failure:
+                if self.has_answered:  # The address is right, so the server is probably restarting.
+                    failure.as_brief()
+                raise
 
     def _learn(self, dialect: Dialect, streamed: "Streamed") -> bool:
         """Remember the dialect that worked, and return whether the model ignored its tools.
 
-        If the model ignored them, later requests ask for tool calls as JSON text.
+        If the model ignored them, later requests ask for tool calls as JSON text. A turn that was cut off shows this
+        only if the one before it was cut off too, because the model may have been about to call a tool.
         """
         self.has_answered = True
         self._has_called_tool |= bool(streamed.calls)
-        is_complete = streamed.stop_reason not in _STOPPED or not self._has_called_tool
-        wrote_text = not streamed.calls and is_complete and bool(without_thinking(streamed.text))
+        is_cut = streamed.stop_reason in CUT_REASONS
+        is_rambling = is_cut and self._was_cut and not self._has_called_tool
+        self._was_cut = is_cut
+        is_complete = not is_cut and streamed.stop_reason not in _FILTERED_REASONS
+        wrote_text = not streamed.calls and (is_complete or is_rambling) and bool(without_thinking(streamed.text))
         may_write = self._has_called_tool and not dialect.has_tool_choice
         ignored_tools = self.endpoint.tool_calling == "auto" and dialect.has_tools and wrote_text and not may_write
         self.dialect = replace(dialect, has_tools=dialect.has_tools and not ignored_tools, has_thinking=True)
         return ignored_tools
 
-    async def _adapted(self, dialect: Dialect, refused: Refused) -> Dialect:
+    async def _adapted(self, dialect: Dialect, refused: Refused, request: TurnRequest) -> Dialect:
         """Return the dialect to try next. Raises CallFailed if there is none."""
+        is_brief = not refused.is_overflow and is_brief_response(refused.status, f"{refused.message} {refused.body}")
+        # A refusal that gives the context size is about the whole request, even if it mentions the output limit.
+        may_be_output = not is_brief and refused.context_tokens is None
+        if may_be_output and (shorter := dialect.with_shorter_output(refused.message, request)):
+            return shorter
         if refused.is_overflow:
             await self.context.overflowed(refused.context_tokens)
-        may_drop_tools = self.endpoint.tool_calling == "auto"
-        other = dialect.after_refusal(refused.message, may_drop_tools=may_drop_tools)
-        if other is None or not refused.is_about_request:
-            raise explained(refused, self.endpoint) from None
-        return other
+        other = dialect.after_refusal(refused.message, may_drop_tools=self.endpoint.tool_calling == "auto")
+        if other is not None and refused.is_about_request:
+            return other
+        failure = explained(refused, self.endpoint)
+        raise (failure.as_brief(retry_after_seconds(refused.headers, refused.body)) if is_brief else failure) from None
 
-    def _charged(self, streamed: "Streamed", most: Cost) -> Cost:
+    def _charged(self, streamed: "Streamed", request: TurnRequest) -> Cost:
         if streamed.input_tokens is not None and streamed.output_tokens is not None:
             return self._cost(streamed.input_tokens, streamed.output_tokens, streamed.cached)
-        if most.usd is None:
+        # The model may have thought without showing it.
+        written = max(SAFE_OUTPUT_TOKENS, estimated_tokens(streamed.content))
+        usd = self._cost(request.input_tokens(), min(written, request.max_tokens)).usd
+        if usd is None:
             return UNPRICED
-        return Cost(usd=most.usd, price="assumed", basis="an upper limit, because the server reported no token counts")
+        return Cost(usd=usd, price="assumed", basis="a high estimate, because the server reported no token counts")
 
     def _cost(self, input_tokens: int, output_tokens: int, cached: tuple[int, int] = (0, 0)) -> Cost:
         endpoint = self.endpoint
@@ -148,16 +169,19 @@ class EndpointProvider:
         return self._prices.of_tokens(endpoint.model, input_tokens, output_tokens, utc_now(), endpoint.url, cached)
 
 
-def _turn(streamed: "Streamed", request: TurnRequest, dialect: Dialect, *, must_call: bool) -> Turn:
-    if streamed.stop_reason in _STOPPED:
-        raise Unusable(_STOPPED[streamed.stop_reason])
+def _turn(streamed: "Streamed", request: TurnRequest, *, must_call: bool) -> Turn:
+    if streamed.stop_reason in _FILTERED_REASONS:
+        raise Unusable("The provider's content filter blocked the answer.")
+    is_cut, text = streamed.stop_reason in CUT_REASONS, without_thinking(streamed.text)
+    use = None if is_cut else call_in(text, request.tools)
+    if must_call and use is None:
+        raise Unusable("The model did not call a tool, so it is asked for JSON instead.")
+    if is_cut:
+        return Turn(is_cut=True)
+    received = verbatim(streamed.last_sent, streamed.content, streamed.origin)
     if streamed.calls:
         uses = tuple(ToolUse(name=name, input=parsed(arguments)) for name, arguments in streamed.calls)
-        return Turn(uses=uses, verbatim=dialect.verbatim(request, streamed.content))
-    text = without_thinking(streamed.text)
+        return Turn(uses=uses, verbatim=received)
     if not text:
         raise Unusable("The model's answer was empty.")
-    use = call_in(text, request.tools)
-    if use is None and must_call:
-        raise Unusable("The model did not call a tool, so it is asked for JSON instead.")
-    return Turn(texts=(text,)) if use is None else Turn(uses=(use,))
+    return Turn(texts=(text,), verbatim=received) if use is None else Turn(uses=(use,))

@@ -3,10 +3,11 @@
 Importing this module takes seconds, so import it in a thread.
 """
 
+import base64
 import json
 from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from contextlib import aclosing
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, cast
 
@@ -23,9 +24,11 @@ from .dialect import Dialect
 from .endpoint import Endpoint
 from .failures import Refused, not_the_api, unreachable
 from .http import client_for
-from .json_calls import answer_so_far, call_schema, offered, without_tools
+from .json_calls import answer_so_far, call_schema, offered, parsed, without_tools
+from .reasoning_blocks import ReasoningFields, decoded, restore_fields, without_reasoning
 
 if TYPE_CHECKING:
+    from openai.types import CompletionUsage
     from openai.types.chat.chat_completion_chunk import ChoiceDeltaToolCall
 
 _MOST_CHARACTERS_PER_TOKEN = 40
@@ -34,6 +37,9 @@ _MOST_CHARACTERS_PER_TOKEN = 40
 This protects against a server that ignores the limit on output tokens. Real answers are much shorter.
 """
 _MOST_COUNTED = 10_000_000
+_BROKEN_OFF = ("error", "insufficient_system_resource")
+"""The finish reasons with which OpenRouter and DeepSeek end an answer that failed."""
+_DROPPED = (httpx.ReadError, httpx.WriteError, httpx.RemoteProtocolError)
 _ANY_TOOL = cast(ToolChoice, {"any": {}})
 _UNUSED_KEY = "unused"
 """A dummy key that stops a vendor's library from looking for credentials. `client_for` sends the real key."""
@@ -44,12 +50,16 @@ class Streamed:
     """A model's answer.
 
     Attributes:
+        origin: The model and its server, which alone get this answer's reasoning back.
+        last_sent: The last message of the request, as it was sent.
         calls: The name of each tool that the model called, and the arguments as JSON text.
         stop_reason: Why the model stopped, using Strands' name for the reason.
-        content: The whole answer in the Converse format. It is collected only from Anthropic's API.
+        content: The whole answer in the Converse format.
         cached: How many of the input tokens were read from the prompt cache, and how many were written to it.
     """
 
+    origin: str
+    last_sent: dict[str, Any] = field(default_factory=dict)
     text: str = ""
     calls: list[tuple[str, str]] = field(default_factory=list)
     stop_reason: str = ""
@@ -66,7 +76,8 @@ async def send(endpoint: Endpoint, dialect: Dialect, request: TurnRequest) -> St
         Refused: the server answered with an error.
         CallFailed: there was no connection, or the answer did not follow the protocol.
     """
-    collector = _Collector(request)
+    request = replace(request, max_tokens=dialect.output_tokens(request.max_tokens))
+    collector = _Collector(request, f"{endpoint.model} at {endpoint.host}")
     ask = _anthropic if endpoint.api == "anthropic" else _openai
     try:
         async with (
@@ -78,12 +89,15 @@ async def send(endpoint: Endpoint, dialect: Dialect, request: TurnRequest) -> St
     except _TooLong:
         collector.streamed.stop_reason = "max_tokens"
     except (ContextWindowOverflowException, ModelThrottledException) as error:
-        raise _failure(error.__cause__ or error, endpoint) from None
+        raise _failure(error.__cause__ or error, endpoint, collector.has_begun) from None
     except Exception as error:  # The libraries do not validate answers, so a wrong one can raise anything.
-        raise _failure(error, endpoint) from error
-    if not collector.streamed.stop_reason:
-        raise not_the_api(endpoint)
-    return collector.streamed
+        raise _failure(error, endpoint, collector.has_begun) from error
+    streamed = collector.streamed
+    if not streamed.stop_reason:
+        raise _failure(EOFError(), endpoint, collector.has_begun)
+    if streamed.output_tokens == request.max_tokens:  # Some servers report a cut tool call as a finished one.
+        streamed.stop_reason = "max_tokens"
+    return streamed
 
 
 def load(api: str) -> None:
@@ -102,8 +116,9 @@ class _TooLong(Exception):
 class _Collector:
     """Builds the answer from Strands' events, and forwards the arguments of the `answer` tool as they arrive."""
 
-    def __init__(self, request: TurnRequest) -> None:
-        self.streamed = Streamed()
+    def __init__(self, request: TurnRequest, origin: str) -> None:
+        self.streamed = Streamed(origin)
+        self.has_begun = False
         self._on_answer = request.on_answer
         self._characters_left = request.max_tokens * _MOST_CHARACTERS_PER_TOKEN
         self._shown = ""
@@ -118,6 +133,7 @@ class _Collector:
             streamed.text += text
             if self._on_answer is not None:
                 self.show(ANSWER, answer_so_far(streamed.text))
+        self.count(delta.get("reasoningContent", {}).get("text") or "")
         if more := delta.get("toolUse"):
             self.count(more["input"])
             name, arguments = streamed.calls[-1]
@@ -150,8 +166,19 @@ async def _anthropic(
 ) -> AsyncGenerator[StreamEvent, None]:
     from strands.models.anthropic import AnthropicModel
 
+    class Model(AnthropicModel):
+        def format_chunk(self, event: dict[str, Any]) -> StreamEvent:
+            """Pass on redacted thinking, which Strands can send but does not read."""
+            block = event.get("content_block", {})
+            if block.get("type") != "redacted_thinking":
+                return super().format_chunk(event)
+            redacted = base64.b64decode(block["data"])
+            return {"contentBlockDelta": {"delta": {"reasoningContent": {"redactedContent": redacted}}}}
+
     request = request if dialect.has_tools else without_tools(request)
-    model = AnthropicModel(
+    messages = dialect.messages(request, collector.streamed.origin)
+    collector.streamed.last_sent = messages[-1]
+    model = Model(
         client_args=_client_arguments(endpoint, http),
         model_id=endpoint.model,
         max_tokens=request.max_tokens,
@@ -160,8 +187,10 @@ async def _anthropic(
     choice = cast(ToolChoice, {"tool": {"name": request.must_use}}) if request.must_use else _ANY_TOOL
     forced = choice if dialect.has_tools and dialect.has_tool_choice else None
     tools = cast(list[ToolSpec], request.tools)
-    async with aclosing(model.stream(dialect.messages(request), tools, request.system, tool_choice=forced)) as events:
+    sent = cast(Messages, [*map(decoded, messages)])
+    async with aclosing(model.stream(sent, tools, request.system, tool_choice=forced)) as events:
         async for each in process_stream(events):
+            collector.has_begun = True
             if "stop" in each:
                 _, message, usage, _ = each["stop"]
                 collector.streamed.content = message["content"]
@@ -183,10 +212,13 @@ def _openai(
         if dialect.json_format == "json_schema":
             params["response_format"]["json_schema"] = {"name": "call", "schema": call_schema(request)}
         request = without_tools(request)
-    client = _Completions(AsyncOpenAI(**_client_arguments(endpoint, http)).chat.completions.create, dialect, collector)
+    messages = dialect.history(request, collector.streamed.origin)
+    collector.streamed.last_sent = messages[-1]
+    create = AsyncOpenAI(**_client_arguments(endpoint, http)).chat.completions.create
+    client = _Completions(create, dialect, collector, messages)
     # llama.cpp ignores a choice that names a tool, so a tool is forced by offering no other.
     return OpenAIModel(client=client, model_id=endpoint.model, params=params).stream(
-        cast(Messages, request.messages),
+        cast(Messages, [*map(without_reasoning, messages)]),
         offered(request),
         request.system,
         tool_choice=_ANY_TOOL if dialect.has_tools and dialect.has_tool_choice else None,
@@ -194,13 +226,17 @@ def _openai(
 
 
 class _Completions:
-    """Wraps OpenAI's client to expose partial tool calls, which Strands holds back until they are complete."""
+    """Wraps OpenAI's client for what Strands leaves out: partial tool calls, and reasoning in both directions."""
 
-    def __init__(self, create: Callable[..., Any], dialect: Dialect, collector: _Collector) -> None:
-        self._create, self._dialect, self._collector = create, dialect, collector
+    def __init__(
+        self, create: Callable[..., Any], dialect: Dialect, collector: _Collector, messages: list[Any]
+    ) -> None:
+        self._create, self._dialect, self._collector, self._messages = create, dialect, collector, messages
         self.chat = self.completions = self
         self._positions: dict[int | None, int] = {}
-        self._ids: set[str | None] = set()
+        self._ids: list[str | None] = []
+        self._calls: list[tuple[str, str]] = []
+        self._reasoning = ReasoningFields()
 
     async def create(self, **fields: object) -> AsyncIterator[Any]:
         """Send the request. For compatibility, text is sent as plain strings and an empty tool list is omitted."""
@@ -208,6 +244,8 @@ class _Completions:
         for message in body["messages"]:
             if not isinstance(content := message.get("content", ()), str):
                 message["content"] = "\n".join(part["text"] for part in content)
+        restore_fields(body["messages"], self._messages, is_required=self._dialect.requires_reasoning)
+        body["messages"] = _with_notices_in_results(body["messages"])
         if not self._dialect.has_system_role:
             system, first, *rest = body["messages"]
             body["messages"] = [first | {"content": f"{system['content']}\n\n{first['content']}"}, *rest]
@@ -220,41 +258,71 @@ class _Completions:
         return self._watched(_as_one_chunk(stream.response) if is_whole else stream)
 
     async def _watched(self, chunks: AsyncIterator[Any]) -> AsyncIterator[Any]:
-        calls: list[tuple[str, str]] = []
-        is_finished = False
+        finish_reason = None
         async for chunk in chunks:
-            if usage := chunk.usage:
-                names = ("cached_tokens", "cache_write_tokens")
-                cached = (getattr(usage.prompt_tokens_details, name, 0) or 0 for name in names)
-                self._collector.use(usage.prompt_tokens, usage.completion_tokens, *cached)
-            if not chunk.choices:
+            self._collector.has_begun = True
+            self._use(chunk.usage)
+            choice = chunk.choices[0] if chunk.choices else None
+            if choice is None or (choice.delta is None and not choice.finish_reason):
                 continue
-            choice = chunk.choices[0]
-            if choice.delta is None:  # Azure's content filter sends chunks without one.
-                if not choice.finish_reason:
-                    continue
-                choice.delta = SimpleNamespace(content=None, tool_calls=None)
-            is_finished = is_finished or bool(choice.finish_reason)
+            # Azure's content filter sends chunks without a delta.
+            choice.delta = choice.delta or SimpleNamespace(content=None, tool_calls=None)
+            finish_reason = finish_reason or choice.finish_reason
+            self._reasoning.add(choice.delta)
             for call in choice.delta.tool_calls or ():
-                self._add(call, calls)
+                self._add(call)
             yield chunk
-        if not is_finished:
+        if not finish_reason or finish_reason in _BROKEN_OFF:
             raise EOFError
+        self._collector.streamed.content = self._content()
 
-    def _add(self, call: "ChoiceDeltaToolCall", calls: list[tuple[str, str]]) -> None:
-        """Add a streamed fragment of a tool call to `calls`.
+    def _use(self, usage: "CompletionUsage | None") -> None:
+        if usage:
+            names = ("cached_tokens", "cache_write_tokens")
+            cached = (getattr(usage.prompt_tokens_details, name, 0) or 0 for name in names)
+            self._collector.use(usage.prompt_tokens, usage.completion_tokens, *cached)
+
+    def _content(self) -> list[Any]:
+        """Return the answer in the Converse format.
+
+        The calls keep the server's IDs, to which reasoning can refer, unless the server omits or repeats them.
+        """
+        blocks = (block for message in self._messages for block in message["content"])
+        taken = {None, "", *(block["toolUse"]["toolUseId"] for block in blocks if "toolUse" in block)}
+        content: list[Any] = [*self._reasoning.blocks(), {"text": self._collector.streamed.text}]
+        for given, (name, arguments) in zip(self._ids, self._calls, strict=True):
+            id = f"made{len(taken):05}" if given in taken else given
+            taken.add(id)
+            content.append({"toolUse": {"toolUseId": id, "name": name, "input": parsed(arguments)}})
+        return content
+
+    def _add(self, call: "ChoiceDeltaToolCall") -> None:
+        """Add a streamed fragment of a tool call.
 
         The calls are renumbered, because some servers give all calls the same index or no index.
         """
+        calls = self._calls
         name, more = (call.function.name or "", call.function.arguments or "") if call.function else ("", "")
         if call.index not in self._positions or (name and call.id and call.id not in self._ids):
             self._positions[call.index] = len(calls)
-            self._ids.add(call.id)
+            self._ids.append(call.id)
             calls.append((name, ""))
         call.index = self._positions[call.index]
+        self._reasoning.add_call(call.index, call)
         self._collector.count(more)
         calls[call.index] = (calls[call.index][0], calls[call.index][1] + more)
         self._collector.show(*calls[call.index])
+
+
+def _with_notices_in_results(messages: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Append a user message to the tool result before it, because Mistral's models refuse that order of roles."""
+    joined: list[dict[str, Any]] = []
+    for message in messages:
+        if message["role"] == "user" and joined and joined[-1]["role"] == "tool":
+            joined[-1]["content"] += f"\n\n{message['content']}"
+        else:
+            joined.append(message)
+    return joined
 
 
 async def _as_one_chunk(response: httpx.Response) -> AsyncIterator[Any]:
@@ -287,16 +355,22 @@ def _optional(endpoint: Endpoint, dialect: Dialect) -> dict[str, Any]:
     return {**({"temperature": 0} if dialect.has_temperature else {}), **endpoint.parameters, **effort}
 
 
-def _failure(error: BaseException, endpoint: Endpoint) -> Refused | CallFailed:
+def _failure(error: BaseException, endpoint: Endpoint, has_begun: bool) -> Refused | CallFailed:
     """Convert an error from the OpenAI or Anthropic library to `Refused` or `CallFailed`.
 
     The errors of both libraries have the same attributes.
+
+    Args:
+        has_begun: Whether a part of the answer had arrived, which shows that the server has the right API.
     """
     if isinstance(cause := error.__cause__ or error, httpx.TransportError) or isinstance(error, httpx.TransportError):
-        return unreachable(str(cause) or type(cause).__name__, endpoint)
+        failure = unreachable(str(cause) or type(cause).__name__, endpoint)
+        was_dropped = any(isinstance(each, _DROPPED) for each in (cause, error))
+        return failure.as_brief() if was_dropped else failure
     if not hasattr(error, "body"):
-        return not_the_api(endpoint)
+        return not_the_api(endpoint).as_brief() if has_begun else not_the_api(endpoint)
     said = error.body
     while isinstance(said, dict) and (inner := said.get("error") or said.get("message") or said.get("detail")):
         said = inner
-    return Refused(getattr(error, "status_code", 200), str(said or ""), str(error.body or ""))
+    headers = dict(error.response.headers) if hasattr(error, "response") else {}
+    return Refused(getattr(error, "status_code", 200), str(said or ""), str(error.body or ""), headers)

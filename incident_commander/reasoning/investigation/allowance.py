@@ -28,10 +28,26 @@ class Allowance:
         """The seconds until the time limit is reached."""
         return self._began + self.seconds - self.clock()
 
+    @property
+    def tokens_left(self) -> int:
+        """The tokens until the token limit is reached."""
+        return self.tokens - self.used_tokens
+
+    def nearly_spent(self, turns: int, turn_tokens: int) -> str:
+        """Return the name of the limit that leaves room for only one more turn, or an empty string if none does.
+
+        Args:
+            turns: The turns so far, from which the duration of a turn is estimated.
+        """
+        turn_seconds = (self.seconds - self.seconds_left) / max(1, turns)
+        if self.seconds_left < 2 * turn_seconds:
+            return "time"
+        return "allowance of tokens" if self.tokens_left < 2 * turn_tokens else ""
+
     def allows(self, tokens: int) -> bool:
         """Return whether the remaining allowance permits a call that uses up to this many tokens."""
         if not self.spent and self.seconds_left <= 0:
             self.spent = f"The time limit of {self.seconds:g} seconds was reached."
-        elif not self.spent and self.used_tokens + tokens > self.tokens:
+        elif not self.spent and tokens > self.tokens_left:
             self.spent = f"The limit of {self.tokens:,} tokens was reached."
         return not self.spent

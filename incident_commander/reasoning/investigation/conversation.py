@@ -15,14 +15,16 @@ from pydantic import BaseModel, JsonValue, ValidationError
 from ...domain.base import JsonObject
 from ...domain.model_investigation import Step
 from ...domain.reasoning import Answered, Asked
-from ..chat import ANSWER, Chat, Turn, TurnRequest
+from ..chat import ANSWER, TOO_LITTLE_ROOM, Chat, Turn, TurnRequest
 from ..converse import inlined, with_texts
+from ..costs.budget import is_too_large
+from ..endpoints.reasoning_blocks import without_reasoning
 from ..masking import Masks
 from ..models import ModelTask
 from ..prompts import instructions
 from .allowance import Allowance as Allowance
 from .citations import Section, Shown, printable
-from .sizing import LEAST_OPENING_BYTES, MOST_OPENING_BYTES, MOST_RESULT_BYTES, Sizing
+from .sizing import LEAST_OPENING_BYTES, MOST_OPENING_BYTES, MOST_RESULT_BYTES, Sizing, size_in_bytes
 from .tools import Tool, ToolError, mistake
 from .transcript import AnsweredQuestion, as_messages, shortened
 from .turns import ToolResult, Turns
@@ -35,7 +37,12 @@ MOST_TURNS = 12
 MOST_ATTEMPTS = 3
 """The number of answers that a model may give. It may call tools again to correct a rejected answer."""
 MOST_TOOL_CALLS = 30
+MAX_CUT_REPEATS = 2
+"""How often a turn that ran out of output tokens is repeated. Each repeat is paid for, and has twice the room."""
 TOOL_SECONDS = 20.0
+_SHORT_DATA_BYTES = 8_000
+"""The size to which a question's data is shortened if the budget cannot pay for all of it."""
+_CUT_NOTICE = "Your last reply ran out of output tokens and was discarded. Think less, and keep this reply short."
 
 log = logging.getLogger(__name__)
 
@@ -94,15 +101,24 @@ class Participants:
 
 async def ask(participants: Participants, question: Question[A, T]) -> T | None:
     """Return the model's answer, or None if no answer was accepted. Check `allowance.spent` before asking again."""
+    return await _ask(participants, question, is_short=False)
+
+
+async def _ask(participants: Participants, question: Question[A, T], *, is_short: bool) -> T | None:
+    """Ask a question. If it is too long for the model or for the budget, ask it again with less data."""
     context_tokens = await participants.chat.context_tokens()
     conversation = _Conversation(participants, question, context_tokens)
-    if opening := await conversation.open():
+    if opening := await conversation.open(is_short=is_short):
         run = await asyncio.to_thread(load_strands)
         await run(conversation, opening)
-    if conversation.result is None and await participants.chat.context_tokens() < context_tokens:
-        participants.allowance.spent = ""  # A request was too long for the model, so the question is shortened.
-        return await ask(participants, question)
-    return conversation.result
+    if conversation.result is not None:
+        return conversation.result
+    is_too_long = await participants.chat.context_tokens() < context_tokens
+    is_too_dear = conversation.is_too_dear and not is_short
+    if not (is_too_long or is_too_dear):
+        return None
+    participants.allowance.spent = ""
+    return await _ask(participants, question, is_short=is_short or is_too_dear)
 
 
 def load_strands() -> Callable[[Turns, str], Awaitable[None]]:
@@ -113,7 +129,11 @@ def load_strands() -> Callable[[Turns, str], Awaitable[None]]:
 
 
 class _Conversation(Generic[A, T]):
-    """One conversation with a model. It implements `Turns`."""
+    """One conversation with a model. It implements `Turns`.
+
+    Attributes:
+        is_too_dear: Whether the budget refused the first request, and might pay for a shorter one.
+    """
 
     def __init__(self, participants: Participants, question: Question[A, T], context_tokens: int) -> None:
         self._with, self._question = participants, question
@@ -130,13 +150,14 @@ class _Conversation(Generic[A, T]):
         self._earlier: list[JsonObject] = []
         self._calls: set[str] = set()
         self._turns = self._attempts = self._message_bytes = 0
-        self.is_over = self._may_look = self._has_talked = False
+        self.is_over = self.is_too_dear = self._may_look = self._has_talked = False
         self.result: T | None = None
 
-    async def open(self) -> str:
+    async def open(self, *, is_short: bool) -> str:
         """Return the first message for the model, or an empty string if the message cannot be sent."""
         # A small context or a small allowance gets a shorter opening, so that there is room for some tool calls.
-        affordable = max(LEAST_OPENING_BYTES, self._with.allowance.tokens // 4)
+        affordable = max(LEAST_OPENING_BYTES, self._with.allowance.tokens_left // 4)
+        affordable = min(affordable, _SHORT_DATA_BYTES) if is_short else affordable
         earlier_bytes = self._recall(min(affordable, self._sizing.free_bytes(0) // 3))
         room = min(MOST_OPENING_BYTES, affordable, self._sizing.free_bytes(earlier_bytes) * 2 // 3)
         if room < LEAST_OPENING_BYTES:
@@ -152,39 +173,17 @@ class _Conversation(Generic[A, T]):
 
     async def turn(self, messages: Sequence[JsonObject]) -> Turn:
         """Return the model's next turn, or an empty turn if the conversation has ended."""
-        allowance = self._with.allowance
         messages = [*self._earlier, *messages]
-        self._message_bytes = len(json.dumps(messages, ensure_ascii=False).encode())
-        most_tokens = self._sizing.most_tokens(self._message_bytes)
+        if self._sizing.free_bytes(size_in_bytes(messages)) < 0:  # A small context has no room for earlier reasoning.
+            messages = [*map(without_reasoning, messages)]
+        self._message_bytes = size_in_bytes(messages)
         has_turns = self._turns < MOST_TURNS + MOST_ATTEMPTS and self._attempts < MOST_ATTEMPTS
-        if (
-            self.is_over
-            or not has_turns
-            or most_tokens > self._sizing.context_tokens
-            or not allowance.allows(most_tokens)
-        ):
-            self.is_over = True
-            return Turn()
-        is_late = allowance.seconds_left < 2 * (allowance.seconds - allowance.seconds_left) / max(1, self._turns)
-        is_last = is_late or allowance.used_tokens + 2 * most_tokens > allowance.tokens
-        self._may_look = bool(self._tools) and self._turns < MOST_TURNS and not (self._has_talked or is_last)
-        self._turns += 1
-        on_answer = self._question.on_answer
-        request = TurnRequest(
-            task=self._question.task,
-            system=self._system,
-            messages=messages,
-            tools=self.specifications,
-            max_tokens=self._sizing.answer_tokens,
-            seconds=allowance.seconds_left,
-            must_use="" if self._may_look and self._has_room() else ANSWER,
-            on_answer=None if on_answer is None else lambda text: on_answer(text, self._shown),
-        )
-        answered = await self._with.chat.turn(self._with.asked, request)
-        await self._count(answered, most_tokens)
-        self._has_talked = not answered.value.uses
+        can_go_on = has_turns and not self.is_over and self._sizing.free_bytes(self._message_bytes) >= 0
+        turn = await self._whole_turn(messages) if can_go_on else Turn()
+        self.is_over = turn == Turn()
+        self._has_talked = not turn.uses
         self._attempts += self._has_talked
-        return answered.value
+        return turn
 
     async def use(self, name: str, arguments: JsonValue) -> ToolResult:
         """Run the tool that the model called. If the model called the `answer` tool, check the answer instead."""
@@ -193,28 +192,74 @@ class _Conversation(Generic[A, T]):
         arguments = with_texts(arguments, printable)
         return await (self._answer(arguments) if name == ANSWER else self._call(self._tools[name], arguments))
 
+    async def _whole_turn(self, messages: Sequence[JsonObject]) -> Turn:
+        """Ask for a turn, and repeat it with more room while it is cut off. Return an empty turn if that fails."""
+        allowance, most_tokens = self._with.allowance, self._sizing.most_tokens(self._message_bytes)
+        self._turns += 1
+        for cuts in range(MAX_CUT_REPEATS + 1):
+            if not allowance.allows(most_tokens):
+                return Turn()
+            answered = await self._with.chat.turn(self._with.asked, self._request(messages, most_tokens, cuts))
+            await self._count(answered, most_tokens)
+            if not answered.value.is_cut:
+                return answered.value
+        allowance.spent = allowance.spent or TOO_LITTLE_ROOM
+        return Turn()
+
+    def _request(self, messages: Sequence[JsonObject], most_tokens: int, cuts: int) -> TurnRequest:
+        """Return the request for a turn. If a limit is near, the model is told so and must answer."""
+        allowance, on_answer = self._with.allowance, self._question.on_answer
+        limit = self._near_limit(most_tokens) if self._tools else ""
+        self._may_look = bool(self._tools) and not (self._has_talked or limit)
+        kept_for_answer = most_tokens if self._may_look else 0
+        request = TurnRequest(
+            task=self._question.task,
+            system=self._system,
+            messages=messages,
+            tools=self.specifications,
+            max_tokens=self._sizing.output_tokens(self._message_bytes, allowance.tokens_left - kept_for_answer, cuts),
+            seconds=allowance.seconds_left,
+            must_use="" if self._may_look else ANSWER,
+            on_answer=None if on_answer is None else lambda text: on_answer(text, self._shown),
+        )
+        request = request.telling(_CUT_NOTICE) if cuts else request
+        return request.as_last(limit) if limit else request
+
+    def _near_limit(self, most_tokens: int) -> str:
+        """Return the name of the limit that allows no more tool calls, or an empty string if none does."""
+        if self._turns > MOST_TURNS or len(self._calls) >= MOST_TOOL_CALLS:
+            return "allowance of tool calls"
+        return self._with.allowance.nearly_spent(self._turns - 1, most_tokens) if self._has_room() else "context"
+
     def _recall(self, max_bytes: int) -> int:
         """Put as much of the earlier questions as fits in front of this one. Return their size in bytes."""
         earlier = shortened(self._with.earlier, max_bytes)
         for question in earlier:
             self._shown.remember(question.data)
         self._earlier = as_messages(earlier)
-        return len(json.dumps(self._earlier, ensure_ascii=False).encode()) if earlier else 0
+        return size_in_bytes(self._earlier) if earlier else 0
 
     async def _count(self, answered: Answered[Turn], most_tokens: int) -> None:
-        is_last = self._turns == MOST_TURNS + MOST_ATTEMPTS
         replies = [each for each in answered.used if each.service is not None and each.provenance.available]
         for each in replies:
             self._with.allowance.used_tokens += (each.input_tokens or 0) + (each.output_tokens or 0) or most_tokens
-        failure = printable(answered.fell_back) if answered.value == Turn() else ""
-        if not failure and is_last and all(use.name != ANSWER for use in answered.value.uses):
-            failure = f"The model had not answered after {self._turns} turns, and was not asked again."
+        failure = self._failure(answered)
         title = "The model gave no usable answer" if failure else "The model was called"
         await self._with.note(Step(kind="call", title=title, text=failure, usage=answered.used))
+        if answered.value == Turn() and not replies and not self._with.allowance.spent:
+            self._with.allowance.spent = f"No model answered: {failure.rstrip('.')}."
+            self.is_too_dear = self._turns == 1 and self._message_bytes > _SHORT_DATA_BYTES and is_too_large(failure)
+
+    def _failure(self, answered: Answered[Turn]) -> str:
+        """Return why a turn cannot be used, or an empty string if it can."""
+        if answered.value.is_cut:
+            return "The model ran out of output tokens."
         if answered.value == Turn():
-            self.is_over = True
-            if not replies:
-                self._with.allowance.spent = f"No model answered: {failure.rstrip('.')}."
+            return printable(answered.fell_back)
+        is_last = self._turns == MOST_TURNS + MOST_ATTEMPTS
+        if is_last and all(use.name != ANSWER for use in answered.value.uses):
+            return f"The model had not answered after {self._turns} turns, and was not asked again."
+        return ""
 
     async def _answer(self, arguments: JsonValue) -> ToolResult:
         self._attempts += 1

@@ -1,12 +1,15 @@
 """Estimates the size of a conversation in tokens, and divides a model's context between its parts."""
 
 import json
+from collections.abc import Sequence
 
 from ...domain.base import JsonObject
 
 MOST_OPENING_BYTES, LEAST_OPENING_BYTES, MOST_RESULT_BYTES = 22_000, 1_000, 3_500
 MOST_ANSWER_TOKENS = 4_000
-"""The maximum length of one turn of the model, which includes its thinking."""
+"""The room in the context that data never takes from the model's next turn."""
+OUTPUT_TOKENS = 16_000
+"""The output limit of a turn if the context has room for it. It includes the thinking that models do by default."""
 _DATA_BYTES_PER_TOKEN, _ENGLISH_BYTES_PER_TOKEN = 2, 3
 """Conservative estimates of the bytes per token in telemetry data and in English text.
 
@@ -44,3 +47,18 @@ class Sizing:
     def free_bytes(self, message_bytes: int) -> int:
         """Return how much data can be added to messages of this size."""
         return (self.context_tokens - self.most_tokens(message_bytes)) * _DATA_BYTES_PER_TOKEN
+
+    def output_tokens(self, message_bytes: int, tokens_left: int, cuts: int) -> int:
+        """Return the output limit of a turn, which doubles each time that the turn was cut off.
+
+        Args:
+            tokens_left: The tokens that the request and its answer may use together.
+        """
+        wanted = min(OUTPUT_TOKENS, self.context_tokens // 2) << cuts
+        input_tokens = self.most_tokens(message_bytes) - self.answer_tokens
+        return max(self.answer_tokens, min(wanted, min(self.context_tokens, tokens_left) - input_tokens))
+
+
+def size_in_bytes(messages: Sequence[JsonObject]) -> int:
+    """Return the size of messages as JSON."""
+    return len(json.dumps(messages, ensure_ascii=False).encode())

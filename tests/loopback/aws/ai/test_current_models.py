@@ -116,7 +116,7 @@ async def test_a_thinking_model_gets_its_answers_back_unchanged(minds, once, dat
     assert [content[-1]["toolUse"]["name"] for content in claude.answers[-4:]] == ["search_logs", *[ANSWER] * 3]
 
 
-async def test_a_fallback_model_that_refuses_the_thinking_is_asked_without_it(minds, once, database):
+async def test_a_fallback_model_is_not_sent_the_thinking_of_another(minds, once, database):
     claude = Claude()
 
     def answers(request):
@@ -128,7 +128,7 @@ async def test_a_fallback_model_that_refuses_the_thinking_is_asked_without_it(mi
 
     minds.answers = answers
     used = await LongConversation(chat_of(thinking(once, database), {"claude-sonnet": NEWEST}), 2).run()
-    assert ("haiku" in used[-1].model, used[-1].requests, used[-1].error) == (True, 2, "")
+    assert ("haiku" in used[-1].model, used[-1].requests, used[-1].error) == (True, 1, "")
 
 
 @pytest.mark.parametrize(
@@ -187,3 +187,12 @@ async def test_a_model_without_a_price_stops_at_the_daily_token_budget(minds, on
     used = await conversation.run()
     assert 30_000 < await at.ledger.unpriced_tokens(used[0].at) <= 50_000
     assert "raise IC_AI_BUDGET_DAY_TOKENS" in used[-1].fell_back
+
+
+async def test_parameters_reach_only_the_model_that_investigates(minds, once, database):
+    minds.always("sonnet", said.DENIED)
+    minds.always("", said.form({}))
+    at, effort = thinking(once, database), {"output_config": {"effort": "low"}}
+    converse = Converse(at.aws, load_models(), load_prices(), at.latencies, parameters=effort)
+    await LongConversation(MeteredChat(at.reasoner, at.budget, converse), 1).run()
+    assert [each.get("additionalModelRequestFields") for each in minds.asked] == [effort, None]

@@ -21,6 +21,7 @@ from ....reasoning.scripted import answer
 from .. import minds as said
 from ..front import Trouble
 from ..minds import DENIED, THROTTLED, TOKENS_IN, TOKENS_OUT, TOO_LONG, Minds, Saying
+from ..protocol import Refusal
 from ..thinking import DATABASE, INCIDENT, SITUATION, Thinking, thinking
 
 pytestmark = pytest.mark.loopback
@@ -71,16 +72,16 @@ async def test_a_model_that_only_calls_tools_is_made_to_answer(minds: Minds, onc
     "saying",
     [
         said.said(),
-        said.form(FOUND, stopped="max_tokens"),
         said.words("no", "guardrail_intervened"),
         THROTTLED,
         DENIED,
         TOO_LONG,
     ],
-    ids=["empty", "cut", "guardrail", "throttled", "denied", "too long"],
+    ids=["empty", "guardrail", "throttled", "denied", "too long"],
 )
 async def test_the_next_model_takes_over(minds: Minds, once: Aws, database: Database, saying: Saying) -> None:
-    minds.say(SONNET, LOOK, saying)
+    minds.say(SONNET, LOOK)
+    minds.always(SONNET, saying)
     minds.say(HAIKU, said.form(FOUND))
     done = await investigated(thinking(once, database), minds)
     assert [each.service for each in done.suggestions] == [DATABASE]
@@ -92,10 +93,34 @@ async def test_the_next_model_takes_over(minds: Minds, once: Aws, database: Data
 @pytest.mark.parametrize("trouble", ["throttle", "deny", "expire", "fail", "garbage", "drop_before", "cut"])
 async def test_it_says_why_no_model_answered(minds: Minds, once: Aws, database: Database, trouble: Trouble) -> None:
     minds.always("claude", said.form(FOUND))
-    minds.front.trouble(CALL, trouble, times=2)
+    minds.front.trouble(CALL, trouble, times=1000)
     done = await investigated(thinking(once, database), minds)
     assert (done.suggestions, done.model) == ((), "")
     assert done.ended.startswith("No model answered: Strands (eu.anthropic.claude-sonnet-4-6): ")
+
+
+@pytest.mark.parametrize("trouble", ["throttle", "fail", "drop_before", "cut"])
+async def test_a_brief_error_is_retried_with_the_same_model(
+    minds: Minds, once: Aws, database: Database, trouble: Trouble
+) -> None:
+    minds.always("claude", said.form(FOUND))
+    minds.front.trouble(CALL, trouble, times=2)
+    done = await investigated(thinking(once, database), minds)
+    assert [(SONNET in each.model, each.cost.usd is None) for each in done.usage] == [(True, True)] * 2 + [
+        (True, False)
+    ]
+    assert done.has_answer
+
+
+async def test_a_cut_turn_is_repeated_with_the_room_that_the_model_allows(
+    minds: Minds, once: Aws, database: Database
+) -> None:
+    too_much = Refusal("ValidationException", "The maximum tokens you requested exceeds the model limit of 20000.")
+    minds.say(SONNET, said.form({}, "sessions", stopped="max_tokens"), too_much, said.form(FOUND))
+    done = await investigated(thinking(once, database), minds)
+    assert [each["inferenceConfig"]["maxTokens"] for each in minds.asked] == [16_000, 32_000, 20_000]
+    assert done.has_answer
+    assert "tool" not in [step.kind for step in done.steps]
 
 
 async def test_a_silent_model_costs_one_time_out(minds: Minds, hasty: Aws, database: Database) -> None:

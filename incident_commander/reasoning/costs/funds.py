@@ -1,0 +1,76 @@
+"""Works out how many more calls to a model the remaining budget pays for, and how long their answers may be."""
+
+from bisect import bisect_left
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from decimal import Decimal
+
+from ...domain.usage import Cost
+
+TokenPrice = Callable[[int, int, tuple[int, int]], Cost]
+"""Returns the cost of input tokens and output tokens, given the input tokens read from and written to the cache."""
+
+MIN_OUTPUT_TOKENS = 1_000
+"""The room that an answer needs without any thinking. The budget never shortens a turn further."""
+_TOOL_TURN_TOKENS, _LAST_TURN_TOKENS = 1_500, 2_500
+"""The output tokens that a model usually needs to think and then call tools, and to think and then conclude."""
+_RESULT_TOKENS = 2_000
+"""How much a conversation usually grows by the tool calls of one turn."""
+_USABLE_SHARE = Decimal("0.9")
+"""The share of the remaining budget that a turn plans with. The rest is left to calls that run at the same time."""
+
+
+@dataclass(frozen=True, slots=True)
+class Call:
+    """The size of a call in tokens. `cached_tokens` are the input tokens that the prompt cache probably holds."""
+
+    input_tokens: int
+    output_tokens: int
+    cached_tokens: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Funds:
+    """What is left of the budgets, with the price of the model that spends them. None means that there is no limit.
+
+    Attributes:
+        usd: The smaller of the incident's and the day's remaining budget.
+        tokens: The day's remaining tokens, which apply if the model has no known price.
+    """
+
+    usd: Decimal | None
+    tokens: int | None
+    price: TokenPrice
+
+    def is_last(self, call: Call) -> bool:
+        """Return whether the model must answer in this call, because another call might not be paid for."""
+        with_tools = replace(call, output_tokens=min(call.output_tokens, _TOOL_TURN_TOKENS))
+        return not self._covers(with_tools, _answer_after(call))
+
+    def output_tokens(self, call: Call, *, is_last: bool) -> int:
+        """Return how many of a call's output tokens can be paid for. Unless it is the last, an answer can follow it."""
+
+        def is_too_dear(tokens: int) -> bool:
+            leaves_enough = is_last or self._covers(replace(call, output_tokens=tokens), _answer_after(call))
+            return not (leaves_enough and self._covers(Call(call.input_tokens, tokens)))
+
+        if call.output_tokens <= MIN_OUTPUT_TOKENS or not is_too_dear(call.output_tokens):
+            return call.output_tokens
+        longer = range(MIN_OUTPUT_TOKENS + 1, call.output_tokens)
+        return MIN_OUTPUT_TOKENS + bisect_left(longer, True, key=is_too_dear)
+
+    def _covers(self, *calls: Call) -> bool:
+        costs = [self._usd(call) for call in calls]
+        if None in costs:
+            tokens = sum(call.input_tokens + call.output_tokens for call in calls)
+            return self.tokens is None or tokens <= _USABLE_SHARE * self.tokens
+        return self.usd is None or sum(filter(None, costs)) <= _USABLE_SHARE * self.usd
+
+    def _usd(self, call: Call) -> Decimal | None:
+        cached = call.cached_tokens, call.input_tokens - call.cached_tokens
+        return self.price(call.input_tokens, call.output_tokens, cached).usd
+
+
+def _answer_after(call: Call) -> Call:
+    """Return the call that concludes after this one. Forcing the answer invalidates the prompt cache."""
+    return Call(call.input_tokens + _RESULT_TOKENS, min(call.output_tokens, _LAST_TURN_TOKENS))
