@@ -27,7 +27,7 @@ from ..domain.telemetry import AlertSignal, Observations
 from ..operating.logs import log_to_stderr
 from ..operating.saved_settings import with_saved_model
 from ..reasoning.ai_services import AiServices
-from ..reasoning.answers_file import Answers, RecordedChat
+from ..reasoning.answers_file import NOT_RECORDED, Answers, RecordedChat, request_digest
 from ..reasoning.endpoints.endpoint import endpoint_of
 from ..reasoning.investigation.citations import Section
 from ..reasoning.investigation.investigator import Investigator, compared
@@ -39,6 +39,7 @@ from ..reasoning.reasoner import LOCAL
 from ..response.incident_tools import case_overview
 from ..response.model_investigations import screened
 from ..store import Database, migrate
+from .stored_conclusions import CaseRequests, StoredConclusions
 
 _GUARDED, _RUNBOOKS = TypeAdapter(Guarded), TypeAdapter(tuple[Section, ...])
 
@@ -93,6 +94,7 @@ class Trial:
         self.answers, self.report = answers, report
         self._settings, self._even_if_confirmed = settings, even_if_confirmed
         self._url, self._key = f"sqlite:///{folder / 'usage.db'}", folder / "ledger.key"
+        self._stored = StoredConclusions(answers.entries)
         self._numbers = count(1)
         if settings is not None:
             migrate(self._url)
@@ -152,23 +154,29 @@ class Trial:
     async def _investigate(self, services: AiServices | None, case: Case, found: Diagnosis) -> ModelInvestigation:
         asked, live = Asked("diagnosis", case.incident.id), services.investigator if services else None
         chat = RecordedChat(self.answers, live.chat if live else None)
-        investigator = live or Investigator(chat)
+        investigator, missing = live or Investigator(chat), self.answers.missing
 
         async def most_tokens() -> int:
             return investigator.most_tokens
 
         tokens = await self.answers.limit("tokens", most_tokens if live else None)
         investigator = replace(investigator, chat=chat, knowledge=TeamKnowledge(), most_tokens=tokens)
-        case = await screened(_RecordedGuard(self.answers, services.guard if services else None), asked, case)
+        guard = _RecordedGuard(self.answers, services.guard if services else None)
+        case = await screened(guard, asked, case)
         overview = case_overview(case)
         overview = replace(overview, sections=(*overview.sections, *await self._runbooks(live, asked, case)))
 
         async def note(step: Step) -> None:
-            if step.kind != "call" or step.text:
+            if step.kind != "call" or step.text not in ("", NOT_RECORDED):
                 self.report(f"{step.title}: {step.text}" if step.kind == "call" else _PROGRESS[step.kind] + step.title)
 
         tools = telemetry_tools(case.observations, overview.onset)
-        return compared(await investigator.investigate(asked, overview, tools, (), note), found)
+        done = await investigator.investigate(asked, overview, tools, (), note)
+        requests = CaseRequests(request_digest("retrieve", _runbook_request(case)), guard.digest)
+        is_unanswered = self.answers.missing > missing and not done.has_answer
+        if is_unanswered and (stored := self._stored.take(requests, case, overview)) is not None:
+            done, self.answers.missing = stored, missing
+        return compared(done, found)
 
     async def _runbooks(self, live: Investigator | None, asked: Asked, case: Case) -> tuple[Section, ...]:
         """Return the runbook passages that match the alerts.
@@ -184,19 +192,28 @@ class Trial:
                 masked = (replace(each, lines=mask("\n".join(each.lines)).split("\n")) for each in known.runbooks)
                 return Answered(tuple(masked), LOCAL)
 
-        request = [(each.name, each.service) for each in case.alerts]
+        request = _runbook_request(case)
         return (await self.answers.answer("retrieve", request, _RUNBOOKS, ask if live else None, ())).value
 
 
 _PROGRESS = {"question": "Asking: ", "tool": "Tool call: ", "answer": "", "rejected": "Rejected: "}
 
 
-@dataclass(frozen=True, slots=True)
+def _runbook_request(case: Case) -> object:
+    return [(each.name, each.service) for each in case.alerts]
+
+
+@dataclass(slots=True)
 class _RecordedGuard:
-    """A `Guard` that records only whether a text was blocked, because the full result has sensitive values."""
+    """A `Guard` that records only whether a text was blocked, because the full result has sensitive values.
+
+    Attributes:
+        digest: The hash of the latest request, or an empty string if there was none.
+    """
 
     answers: Answers
     guard: Guard | None
+    digest: str = ""
 
     async def check(
         self, asked: Asked, text: str, source: Literal["input", "output"], grounds: str = "", question: str = ""
@@ -206,6 +223,7 @@ class _RecordedGuard:
             said = await self.guard.check(asked, text, source, grounds, question)
             return replace(said, value=Guarded(text="", blocked=said.value.blocked))
 
+        self.digest = request_digest("guard", text)
         return await self.answers.answer("guard", text, _GUARDED, ask if self.guard else None, Guarded(text=""))
 
 

@@ -24,6 +24,8 @@ T = TypeVar("T")
 MOST_BYTES = 256 * 2**20
 """The maximum size of an answers file, which is enough for about 100,000 answers."""
 NOT_RECORDED = "the request is not in the file of recorded answers"
+CONTEXT_LIMIT = "context"
+"""The name under which the model's context size is recorded, before each question."""
 
 _UNKNOWN_LIMIT = 32_000
 """The token limit to assume if none was recorded.
@@ -44,7 +46,7 @@ class _Header(Value):
     model_answers: Literal[1]
 
 
-class _Entry(Value):
+class Entry(Value):
     """One recorded answer.
 
     `request` is the hash of the request. `repeat` is the number of identical requests that came earlier in the run.
@@ -69,6 +71,7 @@ class Answers:
             as `replay`.
 
     Attributes:
+        entries: The answers in `replay`, in the order in which they were recorded.
         replayed, missing: How many requests were answered from the file, and how many could not be answered.
 
     Raises:
@@ -79,7 +82,7 @@ class Answers:
         self._record = record
         self._repeats = Counter[str]()
         self.replayed = self.missing = 0
-        entries = [] if replay is None else _read(replay)
+        self.entries = entries = [] if replay is None else _read(replay)
         self._entries = {(each.request, each.repeat): each for each in entries}
         if record is None:
             return
@@ -110,7 +113,7 @@ class Answers:
         Raises:
             AnswersFileError: The answer cannot be written, or the recorded answer does not match `form`.
         """
-        digest = hashlib.sha256(json.dumps((task, request), sort_keys=True).encode()).hexdigest()
+        digest = request_digest(task, request)
         repeat = self._repeats[digest]
         self._repeats[digest] += 1
         entry = self._entries.get((digest, repeat))
@@ -126,7 +129,7 @@ class Answers:
         answered = await ask()
         if self._record is not None:
             value = form.dump_python(answered.value, mode="json")
-            _write(self._record, (_Entry(request=digest, repeat=repeat, value=value, usage=answered.used),), "append")
+            _write(self._record, (Entry(request=digest, repeat=repeat, value=value, usage=answered.used),), "append")
         return answered
 
     async def limit(self, name: str, read: Callable[[], Awaitable[int]] | None) -> int:
@@ -150,7 +153,7 @@ class RecordedChat:
     model: Chat | None = None
 
     async def context_tokens(self) -> int:
-        return await self.answers.limit("context", self.model.context_tokens if self.model else None)
+        return await self.answers.limit(CONTEXT_LIMIT, self.model.context_tokens if self.model else None)
 
     async def turn(self, asked: Asked, request: TurnRequest) -> Answered[Turn]:
         """Return the recorded turn for this request, or ask the model if no turn is recorded."""
@@ -160,6 +163,11 @@ class RecordedChat:
         sent = (request.system, messages, request.tools, request.max_tokens, request.must_use)
         ask = None if model is None else lambda: model.turn(asked, request)
         return await self.answers.answer(request.task, sent, _TURN, ask, Turn())
+
+
+def request_digest(task: ReasoningTask, request: object) -> str:
+    """Return the hash under which the answer to a request is stored."""
+    return hashlib.sha256(json.dumps((task, request), sort_keys=True).encode()).hexdigest()
 
 
 def unanswered(task: ReasoningTask, reason: str) -> Usage:
@@ -180,7 +188,7 @@ def _as_recorded(usage: Usage) -> Usage:
     return usage.model_copy(update={"provenance": usage.provenance.model_copy(update={"kind": "recorded"})})
 
 
-def _read(file: Path) -> list[_Entry]:
+def _read(file: Path) -> list[Entry]:
     try:
         if file.stat().st_size > MOST_BYTES or not file.is_file():
             raise AnswersFileError(f"{file} is not a file of at most {MOST_BYTES:,} bytes. Give one from --record.")
@@ -195,7 +203,7 @@ def _read(file: Path) -> list[_Entry]:
     entries = []
     for number, line in lines[1:]:
         try:
-            entries.append(_Entry.model_validate(json.loads(line)))
+            entries.append(Entry.model_validate(json.loads(line)))
         except (ValueError, RecursionError) as error:
             if number != lines[-1][0]:  # A run that was killed may have left its last line incomplete.
                 raise AnswersFileError(f"Line {number} of {file} is not a valid answer. Remove that line.") from error

@@ -4,6 +4,8 @@ from collections.abc import Iterator, Sequence
 from decimal import Decimal
 from typing import Literal, Self
 
+from pydantic import Field
+
 from ..domain.base import ServiceName, Value
 from ..domain.model_investigation import Citation, Conclusion, ModelInvestigation, ServiceJudgement, SuggestedCause
 from ..domain.texts.fault_texts import cause_phrase
@@ -14,6 +16,8 @@ from .terminal import section, wrapped
 
 LABEL = "suggested by the model"
 NOT_ASKED = "The model was not asked, because the cause is confirmed. Add --even-if-confirmed to ask it anyway."
+REQUESTS_DIFFER = "The recorded requests differ from today's, so the investigation could not be replayed."
+"""How `ended` begins for an investigation that was only read from a file of recorded answers."""
 
 
 class Spent(Value):
@@ -69,6 +73,8 @@ class ModelReport(Value):
         judgements: The same causes as `suggestions`, for programs that were written for earlier versions.
         distinct_tokens: The tokens of the conversation if each is counted once. `spent` counts them in every call.
         failures: The reason for each call that gave no usable answer.
+        requests_differ: Whether the conclusion was read from a recording that could not be replayed. If so, its
+            citations were not checked.
     """
 
     asked: bool
@@ -85,6 +91,7 @@ class ModelReport(Value):
     failures: tuple[str, ...] = ()
     spent: Spent = Spent.of(())
     distinct_tokens: int = 0
+    requests_differ: bool = Field(default=False, exclude_if=lambda differ: not differ)
 
 
 def model_report(done: ModelInvestigation | None, provenance: Literal["live", "recorded"]) -> ModelReport:
@@ -108,6 +115,7 @@ def model_report(done: ModelInvestigation | None, provenance: Literal["live", "r
         failures=tuple(step.text for step in calls if step.text),
         spent=Spent.of(done.usage),
         distinct_tokens=done.distinct_tokens,
+        requests_differ=done.ended.startswith(REQUESTS_DIFFER),
     )
 
 
@@ -119,13 +127,21 @@ def model_text(report: ModelReport) -> str:
 def _lines(report: ModelReport) -> Iterator[str]:
     name = f" ({report.model}, {report.provenance})" if report.model else f" ({report.provenance})"
     yield from wrapped(f"INVESTIGATION BY THE MODEL{name}. It does not change the verdict above.", "")
+    if report.requests_differ:
+        yield from ("", *wrapped(report.ended, ""))
     for each in report.suggestions:
         agrees = " Local analysis found the same cause." if each.agrees else ""
         unknown = "" if each.is_monitored else " There is no telemetry for this component."
-        said = f"{cause_phrase(each.fault, each.service)} ({each.confidence} confidence).{agrees}{unknown}"
+        confidence = f" ({each.confidence} confidence)" if each.confidence else ""
+        said = f"{cause_phrase(each.fault, each.service)}{confidence}.{agrees}{unknown}"
         yield from _claim(f"{LABEL.capitalize()}: {said}", each.explanation, each.citations, each.check_next)
     if (found := report.conclusion) and not report.suggestions:
         yield from _claim(conclusion_text(found, ()), found.explanation, found.citations, found.check_next)
+    if not report.requests_differ:
+        yield from _run_lines(report)
+
+
+def _run_lines(report: ModelReport) -> Iterator[str]:
     yield from section("Rejected claims", [each.reason for each in report.rejected], "-")
     yield from section("Failed calls", list(dict.fromkeys(report.failures)), "-")
     yield ""

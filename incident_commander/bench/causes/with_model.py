@@ -10,6 +10,8 @@ from pydantic import Field
 
 from ...domain.base import Value
 from ...domain.model_investigation import ModelInvestigation
+from ...domain.texts.fault_texts import cause_phrase
+from ...domain.texts.model_texts import conclusion_text
 from ...domain.texts.wording import counted
 from ...domain.usage import Usage
 from ...views.model_report import ModelReport, Spent, model_report
@@ -81,6 +83,7 @@ class ModelSummary(Value):
         cases: The total number of cases. The other fields count only the cases that were sent to the model.
         wrong_suggestions: The number of wrong suggestions, including `suggestions_without_fault`.
         unanswered: The cases in which no claim was accepted.
+        requests_differ: The cases whose conclusion was read, unchecked, from a recording that could not be replayed.
     """
 
     name: str
@@ -101,6 +104,7 @@ class ModelSummary(Value):
     mean_tokens: int
     most_tokens: int
     spent: Spent
+    requests_differ: int = Field(default=0, exclude_if=lambda count: not count)
 
 
 class ModelComparison(Value):
@@ -204,13 +208,14 @@ def _summary(name: str, size: int, cases: Sequence[ModelCase]) -> ModelSummary:
         suggestions_without_fault=sum(len(each.right_suggestions) for each in cases if not each.has_fault),
         calls=sum(each.investigation.calls for each in cases),
         failed_calls=len(_failures(cases)),
-        unanswered=sum(each.conclusion is None for each in reports),
+        unanswered=sum(each.conclusion is None and not each.suggestions for each in reports),
         claims=sum(each.conclusion is not None for each in reports) + len(rejected),
         rejected_claims=len(rejected),
         rejected_citations=sum(len(each.invented) for each in rejected),
         mean_tokens=round(fmean(tokens)),
         most_tokens=max(tokens),
         spent=Spent.of([call for each in cases for call in each.usage]),
+        requests_differ=sum(each.requests_differ for each in reports),
     )
 
 
@@ -277,6 +282,13 @@ def _pair(without: Count, with_model: Count) -> str:
     return f"{without.right} / {with_model.right} of {without.of}" if without.of else "-"
 
 
+def _said(case: ModelCase) -> str:
+    report = case.investigation
+    if report.suggestions:
+        return "; ".join(cause_phrase(each.fault, each.service) for each in report.suggestions)
+    return conclusion_text(report.conclusion, ()) if report.conclusion else "no conclusion"
+
+
 def _warnings(found: ModelComparison) -> list[str]:
     pooled, warnings = found.pooled, []
     if pooled.failed_calls:
@@ -286,6 +298,14 @@ def _warnings(found: ModelComparison) -> list[str]:
             "answer unchanged, so it does not show whether the model helps or harms."
         )
         warnings.append("\n".join((head, *(f"  {count} x {printable(reason)}" for reason, count in reasons))))
+    if pooled.requests_differ:
+        head = (
+            f"Warning: In {pooled.requests_differ} of {counted(pooled.asked, 'case')}, the recorded requests differ "
+            "from today's, so the stored conclusion was scored. Its citations could not be checked against "
+            "today's data, and it proposes no fix. The cases were recognised by their alerts and the quoted words."
+        )
+        stored = (each for each in found.cases if each.investigation.requests_differ)
+        warnings.append("\n".join((head, *(printable(f"  {each.set}/{each.case}: {_said(each)}") for each in stored))))
     if pooled.unanswered:
         cases = counted(pooled.asked, "case")
         warnings.append(f"Warning: In {pooled.unanswered} of {cases}, the model gave no answer that could be used.")
