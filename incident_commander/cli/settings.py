@@ -115,7 +115,13 @@ def _saved(current: Settings) -> dict[str, str]:
         "prometheus_basic_auth": prometheus and prometheus.basic_auth,
         "notify_urls": saved.channels,
     }
-    return {variable_of(name): "(saved in the database, not shown)" for name, value in values.items() if value}
+    if (model := saved.model) is not None:
+        values |= {"ai_base_url": model.url, "ai_api_key": model.key}
+    shown = {"ai": model.provider, "ai_model": model.model, "ai_region": model.region} if model else {}
+    if saved.text_in_messages is not None:
+        shown["ai_text_in_messages"] = str(saved.text_in_messages).lower()
+    hidden = {variable_of(name): "(saved in the database, not shown)" for name, value in values.items() if value}
+    return hidden | {variable_of(name): f"{value} (saved in the database)" for name, value in shown.items() if value}
 
 
 def _rows(current: Settings) -> Iterator[_Row]:

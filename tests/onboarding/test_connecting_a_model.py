@@ -174,6 +174,8 @@ def test_init_connects_a_model_that_doctor_then_uses(tmp_path, monkeypatch):
         done = run("init", typed="\n".join(("", "openai", server.url, MODEL, KEY, "y", "", "")))
         tested = run("doctor", "--test-model", "--json")
         again = run("init", "--no-model-text")
+    listed = run("settings").stdout
+    assert ("IC_AI = openai (saved in the database)" in listed, KEY in listed) == (True, False)
     assert (done.exit_code, KEY in done.output) == (0, False)
     assert all(each in done.stdout for each in (terms.WHAT_IS_SENT, terms.TEXT_QUESTION, "scripted got it right"))
     assert [each["result"] for each in json.loads(tested.stdout)["checks"]] == ["ok"]
