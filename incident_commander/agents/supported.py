@@ -35,10 +35,10 @@ def _is_possible(plan: Plan, telemetry: Observations, environment: Environment) 
         return listing is None or not listing.would_miss(action, plan.cure)
     if environment.executor is not None and environment.offers(action):
         return True
-    return _is_supported(action, listing.types_of(action.target) if listing else frozenset(), telemetry)
+    return is_supported(action, listing.types_of(action.target) if listing else frozenset(), telemetry)
 
 
-def _is_supported(action: Action, listed: frozenset[str], telemetry: Observations) -> bool:
+def is_supported(action: Action, listed: frozenset[str], telemetry: Observations) -> bool:
     """Return whether a service's resources can support an action, or True if its resources are unknown."""
     supported = _supported()
     observed = {each.kind for state in telemetry.accounts for each in state.resources if each.service == action.target}

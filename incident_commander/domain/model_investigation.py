@@ -65,8 +65,8 @@ class SuggestedCause(ServiceJudgement):
 
     Attributes:
         agrees: Whether local analysis had already found this service and kind of fault.
-        actions: The actions from the catalogue that a person can order to fix this cause. They are chosen by code,
-            never by the model.
+        actions: The actions from the catalogue that a person can order to fix this cause. Code selects them from the
+            possible fixes, if there is the same evidence for them that a proposal needs.
         confidence: The model's own confidence. It is None in an investigation by an earlier version.
         is_monitored: Whether `service` is a known component. If not, it is a name that the model found in the data,
             such as a host in an error message, and is untrusted text.
@@ -158,6 +158,7 @@ class ModelInvestigation(Value):
         suggestions: The suggested causes, the likeliest first.
         conclusion: The accepted answer. It is None if there is none, and in an investigation by an earlier version.
         fix: The action that the model chose, or None if no action was possible or the model chose none.
+        possible_fixes: The actions that the model could choose from.
         continues: The number of the investigation whose conversation this one continues, or None if it began anew.
         explains: The services whose alerts fit the conclusion. An alert of another service continues the conversation.
         ended: A sentence that explains why the investigation ended. Empty while it is running.
@@ -171,6 +172,7 @@ class ModelInvestigation(Value):
     conclusion: Conclusion | None = None
     ended: str = ""
     fix: ModelFix | None = Field(default=None, exclude_if=lambda fix: fix is None)
+    possible_fixes: tuple[Action, ...] = Field(default=(), exclude_if=lambda actions: not actions)
     continues: int | None = Field(default=None, exclude_if=lambda number: number is None)
     explains: tuple[ServiceName, ...] = Field(default=(), exclude_if=lambda services: not services)
 

@@ -14,13 +14,16 @@ from typing import Literal
 
 from pydantic import TypeAdapter
 
+from ..actions.catalogue import load_catalogue
 from ..agents.case import Case
+from ..agents.model_fixes import possible_fixes
 from ..connections import ai_services_of
 from ..domain.alert import Alert
 from ..domain.base import Fingerprint, IncidentId, ServiceName
 from ..domain.findings import Diagnosis, Impact, Verdict
 from ..domain.incident import Incident
-from ..domain.model_investigation import ModelInvestigation, Step
+from ..domain.model_investigation import ModelInvestigation, Step, SuggestedCause
+from ..domain.possible_fixes import PossibleFixes
 from ..domain.reasoning import Answered, Asked, Guarded
 from ..domain.settings import Settings, read_settings
 from ..domain.telemetry import AlertSignal, Observations
@@ -170,8 +173,11 @@ class Trial:
             if step.kind != "call" or step.text not in ("", NOT_RECORDED):
                 self.report(f"{step.title}: {step.text}" if step.kind == "call" else _PROGRESS[step.kind] + step.title)
 
+        async def list_fixes(faults: Mapping[int, SuggestedCause]) -> PossibleFixes:
+            return possible_fixes(case, faults, load_catalogue(), has_executor=False)
+
         tools = telemetry_tools(case.observations, overview.onset)
-        done = await investigator.investigate(asked, overview, tools, (), note)
+        done = await investigator.investigate(asked, overview, tools, (), note, list_fixes)
         requests = CaseRequests(request_digest("retrieve", _runbook_request(case)), guard.digest)
         is_unanswered = self.answers.missing > missing and not done.has_answer
         if is_unanswered and (stored := self._stored.take(requests, case, overview)) is not None:

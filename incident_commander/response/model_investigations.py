@@ -5,30 +5,33 @@ For real incidents this runs in parallel with the stages, so no notification, vo
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING
 
 from ..actions.catalogue import Catalogue
 from ..agents.case import Case
+from ..agents.model_fixes import possible_fixes
 from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId, JsonObject
 from ..domain.event import EventKind, NewEvent
 from ..domain.findings import Diagnosis
 from ..domain.incident import Incident
-from ..domain.model_investigation import ModelInvestigation, Step
+from ..domain.model_investigation import ModelInvestigation, Step, SuggestedCause
 from ..domain.ports import Environment, Environments
+from ..domain.possible_fixes import PossibleFixes
 from ..domain.reasoning import Asked
 from ..domain.record import IncidentRecord
 from ..domain.usage import Usage
 from ..store import Database
 from ..store.upkeep.outage import despite_outages
 from .model_follow_up import conversation_so_far, developments, explained_services, is_wanted
+from .possible_fixes import runnable
 from .proposals.examination import examined
 from .stage_context import load_record
-from .suggested_actions import actions_for
 from .workers import Workers
 
 if TYPE_CHECKING:
@@ -109,17 +112,22 @@ class ModelInvestigations:
             await note(Step(kind="call", title="A guardrail checked the alerts and changes", usage=tuple(checks)))
         tools = tools_for(case, environment, overview.onset)
         investigator = self.investigator.continuing([*map(answered_question, earlier)], happened)
-        done = compared(await investigator.investigate(asked, overview, tools, case.alerts, note), found)
+        list_fixes = partial(self._possible_fixes, case, environment)
+        done = compared(await investigator.investigate(asked, overview, tools, case.alerts, note, list_fixes), found)
         begun = begun.updated({"explains": await asyncio.to_thread(explained_services, done, case.observations)})
-        suggestions = tuple(
-            each.model_copy(update={"actions": actions_for(each, case.observations, self.catalogue, environment)})
-            for each in done.suggestions
-        )
-        result = begun.model_copy(
-            update={"suggestions": suggestions, "conclusion": done.conclusion, "ended": done.ended}
-        )
+        answers = {"suggestions", "conclusion", "possible_fixes", "fix", "ended"}
+        result = begun.model_copy(update={name: value for name, value in done if name in answers})
         result = result.updated({"fix": await examined(result.fix, case, self.analysts)})
         await write("model.finished", result.model_dump(mode="json"))
+
+    async def _possible_fixes(
+        self, case: Case, environment: Environment, faults: Mapping[int, SuggestedCause]
+    ) -> PossibleFixes:
+        if environment.executor is None:
+            return PossibleFixes()
+        listed = await self.analysts.examine(possible_fixes, case, faults, self.catalogue, has_executor=True)
+        # An action may have been tried or denied while the model was investigating.
+        return runnable(listed.value, await load_record(self.database, case.incident.id), environment)
 
 
 async def screened(guard: "Guard", asked: Asked, case: Case, used: list[Usage] | None = None) -> Case:

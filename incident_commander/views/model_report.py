@@ -7,10 +7,18 @@ from typing import Literal, Self
 from pydantic import Field
 
 from ..domain.base import ServiceName, Value
-from ..domain.model_investigation import Citation, Conclusion, ModelInvestigation, ServiceJudgement, SuggestedCause
+from ..domain.model_investigation import (
+    Citation,
+    Conclusion,
+    ModelFix,
+    ModelInvestigation,
+    ServiceJudgement,
+    SuggestedCause,
+)
+from ..domain.plan import Action
 from ..domain.texts.fault_texts import cause_phrase
 from ..domain.texts.model_texts import conclusion_text
-from ..domain.texts.wording import counted
+from ..domain.texts.wording import action_text, check_text, counted, full_stop, plan_text
 from ..domain.usage import Usage, Usd
 from .terminal import section, wrapped
 
@@ -71,6 +79,8 @@ class ModelReport(Value):
     Attributes:
         examined: The services that the model named or quoted in its answer.
         judgements: The same causes as `suggestions`, for programs that were written for earlier versions.
+        possible_fixes: The actions that the model could choose from.
+        fix: The action that the model chose, or None if it chose none.
         distinct_tokens: The tokens of the conversation if each is counted once. `spent` counts them in every call.
         failures: The reason for each call that gave no usable answer.
         requests_differ: Whether the conclusion was read from a recording that could not be replayed. If so, its
@@ -85,6 +95,8 @@ class ModelReport(Value):
     examined: tuple[ServiceName, ...] = ()
     suggestions: tuple[SuggestedCause, ...] = ()
     conclusion: Conclusion | None = None
+    possible_fixes: tuple[Action, ...] = ()
+    fix: ModelFix | None = None
     judgements: tuple[ServiceJudgement, ...] = ()
     rejected: tuple[RejectedClaim, ...] = ()
     calls: int = 0
@@ -109,6 +121,8 @@ def model_report(done: ModelInvestigation | None, provenance: Literal["live", "r
         examined=tuple(dict.fromkeys(filter(None, named))),
         suggestions=done.suggestions,
         conclusion=done.conclusion,
+        possible_fixes=done.possible_fixes,
+        fix=done.fix,
         judgements=done.suggestions,
         rejected=tuple(RejectedClaim(service=s.service, reason=s.title, invented=s.invented) for s in done.rejected),
         calls=len(calls),
@@ -137,6 +151,7 @@ def _lines(report: ModelReport) -> Iterator[str]:
         yield from _claim(f"{LABEL.capitalize()}: {said}", each.explanation, each.citations, each.check_next)
     if (found := report.conclusion) and not report.suggestions:
         yield from _claim(conclusion_text(found, ()), found.explanation, found.citations, found.check_next)
+    yield from _fix_lines(report)
     if not report.requests_differ:
         yield from _run_lines(report)
 
@@ -156,6 +171,21 @@ def _run_lines(report: ModelReport) -> Iterator[str]:
         ("Time", f"{report.spent.seconds:.1f} s"),
     ):
         yield f"{label}:".ljust(15) + value
+
+
+def _fix_lines(report: ModelReport) -> Iterator[str]:
+    yield from section("Possible fixes", [action_text(each) for each in report.possible_fixes], "-")
+    if (fix := report.fix) is None:
+        if report.possible_fixes:
+            yield from ("", "The model proposes none of them.")
+        return
+    label = "Chosen by the model, but not proposed" if fix.withheld else "Fix proposed by the model"
+    yield from _claim(f"{label}: {full_stop(plan_text(fix.plan))}", fix.reason, fix.evidence, "")
+    yield from wrapped(fix.withheld, "  Withheld:   ")
+    for warning in fix.plan.warnings:
+        yield from wrapped(warning, "  Warning:    ")
+    for check in fix.plan.checks:
+        yield from wrapped(check_text(check), "  Verify:     ")
 
 
 def _claim(title: str, explanation: str, citations: Sequence[Citation], check_next: str) -> Iterator[str]:

@@ -9,7 +9,7 @@ from incident_commander.reasoning.chat import ToolUse
 
 from ..bench.causes.made_up import write_case
 from ..reasoning.model_server import HttpError, model_server
-from ..reasoning.scripted import Sent, inventing, undecided
+from ..reasoning.scripted import Sent, answer, choosing, inventing, undecided
 from ..running import REPOSITORY
 from .cases import TELLING, reading, run, write_unfamiliar
 
@@ -68,6 +68,20 @@ def test_the_model_is_asked_about_a_confirmed_cause_only_on_request() -> None:
     assert "The model cannot tell what the cause is." in result.stdout
 
 
+def test_the_json_has_the_possible_fixes_and_the_choice() -> None:
+    def blaming_the_change(sent: Sent) -> ToolUse:
+        line = next(each for each in sent.lines("changes") if each.startswith("rooms: "))
+        return answer("cause", line, kind="bad_config")
+
+    with model_server(choosing(blaming_the_change, "Roll back")) as server:
+        result = run("diagnose", CONFIRMED, "--with-model", "--even-if-confirmed", "--json", env=server.variables)
+    said = json.loads(result.stdout)["model"]
+    action = said["fix"]["plan"]["action"]
+    assert (action["name"], action["target"], said["fix"]["withheld"]) == ("rollback", "rooms", "")
+    assert action in said["possible_fixes"]
+    assert said["suggestions"][0]["actions"] == [action]
+
+
 def test_a_models_text_cannot_control_the_terminal_and_is_replayed_whatever_it_contains(tmp_path: Path) -> None:
     case, odd = write_unfamiliar(tmp_path), "red\x1b[m\x9b\u202e\u2028\r\nCONFIRMED"
     turns = iter((ToolUse(name=odd, input={}), ToolUse(name="search_logs", input='{"component": NaN, "a": "\\ud800"}')))
@@ -88,9 +102,10 @@ def test_a_failed_run_says_why_and_can_be_continued(tmp_path: Path) -> None:
         assert re.search(r"Failed calls\n.*the model is not loaded", failed.stdout, re.DOTALL)
         file.write_bytes(f'{file.read_text()}{{"request": "ab'.replace("\n", "\r\n").encode("utf-16"))
         assert "2, of which 1 failed" in run("diagnose", case, "--replay", file).stdout
-        server.script, server.sent = reading, []
+        server.script, server.sent = choosing(reading, "nothing"), []
         run("diagnose", case, "--replay", file, "--record", file, env=server.variables)
-    assert [bool(each.lines("log lines")) for each in server.sent] == [True]
+    asked = [(bool(each.lines("log lines")), bool(each.lines("possible actions"))) for each in server.sent]
+    assert asked == [(True, False), (True, True)], "only the failed call and the choice of a fix were sent"
     assert "Suggested by the model" in run("diagnose", case, "--replay", file).stdout
 
     other = run("diagnose", write_unfamiliar(tmp_path / "other", line="another line"), "--replay", file)

@@ -66,6 +66,19 @@ def reading_the_changes(kind: str = "bad_deploy") -> Script:
     return script
 
 
+def choosing(conclude: Script, action: str, fact: str = "") -> Script:
+    """Concludes like another script. Then chooses the action and cites the facts whose lines contain these words."""
+
+    def script(sent: Sent) -> ToolUse | str:
+        if not (listed := sent.lines("possible actions")):
+            return conclude(sent)
+        chosen = next((line.split()[0] for line in listed if action in line), "none")
+        cited = [line.split()[0] for line in sent.lines("measured facts") if fact in line]
+        return ToolUse(name=ANSWER, input={"evidence": cited, "reason": "It ends the fault.", "action": chosen})
+
+    return script
+
+
 def inventing(sent: Sent) -> ToolUse:
     """Blames the first component, with a log line that does not exist."""
     component = re.split("[: ]", sent.lines("components")[0])[0]

@@ -17,6 +17,7 @@ from incident_commander.domain.settings import Settings
 from incident_commander.domain.telemetry import AlertSignal, LogRecord, MetricSeries
 from incident_commander.onboarding.model_entry import ModelForm
 from incident_commander.reasoning.chat import ToolUse
+from incident_commander.reasoning.investigation.fix_choice import NO_EVIDENCE
 from incident_commander.reasoning.reasoner import LOCAL
 from incident_commander.response.model_follow_up import MOST_UNREQUESTED, is_wanted
 from incident_commander.response.model_investigations import screened
@@ -28,7 +29,7 @@ from ..agents.shop import BROKE, CHECKOUT, Shop, deploy
 from ..loopback.receiver import receiving
 from ..loopback.test_real_service import SECRET, runbook
 from ..reasoning.model_server import HttpError, hanging, model_server
-from ..reasoning.scripted import citing, looping
+from ..reasoning.scripted import choosing, citing, looping
 from ..running import wait_until
 from ..store.databases import sqlite_home
 from .serving import commander, ended, first, handed_over, post
@@ -115,7 +116,7 @@ async def test_a_suggestion_survives_a_restart_and_is_fixed_only_on_a_persons_or
             assert (alone.incident.status, alone.incident.verdict) == ("escalated", "inconclusive")
             assert alone.latest("model.finished") is None, "the page and the vote did not wait for the model"
 
-        model.script = citing("spindle wedged", "resource_leak")
+        model.script = choosing(citing("spindle wedged", "resource_leak"), "Restart")
         async with serving_with(model, mill, tmp_path) as serving:
             record = await investigated(serving, incident, 2)
             interrupted, done = record.model_investigations
@@ -127,10 +128,11 @@ async def test_a_suggestion_survives_a_restart_and_is_fixed_only_on_a_persons_or
                 WEDGED,
             )
             assert (record.incident.verdict, mill.restarts) == ("inconclusive", [])
-            assert all(plan.action not in cause.actions for plan in record.all_plans), "it gets no votes"
+            (offered,) = done.possible_fixes
+            assert all(plan.action != offered for plan in record.all_plans), "it gets no votes"
+            assert (done.fix.plan.action, done.fix.withheld, cause.actions) == (offered, NO_EVIDENCE, ())
             assert not is_wanted(record)
 
-            (offered,) = cause.actions
             asked = OrderAsked(action=offered.name, target=offered.target, reason="the model's evidence is right")
             await serving.operations.orders.give(incident, "Ada", asked)
             record = await ended(serving, incident)

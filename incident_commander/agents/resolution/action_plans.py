@@ -56,7 +56,7 @@ def plan_action(name: ActionName, target: ServiceName, cause: Hypothesis, contex
         undo = catalogue.undo(action)
     except OutOfBounds as error:
         return str(error)
-    if name == "rollback" and (later := _later_aws_release(action, telemetry)):
+    if name == "rollback" and (later := later_aws_release(action, telemetry)):
         return f"{spec.noun} was ruled out. It would undo the later deployment {later.reference} instead of the cause."
     checks = checks_for(target, spec, deviations_seen(telemetry), telemetry, _services_relieved(action, cause, context))
     if not checks:
@@ -193,7 +193,7 @@ def _change_to_roll_back(signs: Signs, cause: Hypothesis, telemetry: Observation
     return ""
 
 
-def _later_aws_release(rollback: Action, telemetry: Observations) -> Change | None:
+def later_aws_release(rollback: Action, telemetry: Observations) -> Change | None:
     """Return a later deployment of an ECS service or a Lambda function, which go back by only one release."""
     resources = (each for account in telemetry.accounts for each in account.of("ecs_service", "lambda_function"))
     if not any(resource.service == rollback.target for resource in resources):

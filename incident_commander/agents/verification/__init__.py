@@ -4,7 +4,7 @@ It does not vote. A plan has recovery checks, which require something to improve
 require that nothing gets worse. `checks` defines both, and `evaluation` decides whether they pass.
 """
 
-from .checks import checks_for, checks_for_cure, guards_for_risk
+from .checks import checks_for, checks_for_cure, checks_for_order, guards_for_risk
 from .evaluation import at_action, judge_checks, kept_already
 from .samples import value_now
 from .timing import GUARD_SECONDS, HOLD_SECONDS, RECOVERY_SECONDS
@@ -17,6 +17,7 @@ __all__ = [
     "at_action",
     "checks_for",
     "checks_for_cure",
+    "checks_for_order",
     "guards_for_risk",
     "judge_checks",
     "kept_already",

@@ -1,14 +1,16 @@
 """Defines all the checks of a plan, by combining recovery checks and safety checks."""
 
 from collections.abc import Sequence
+from functools import partial
 from itertools import islice
 
 from ...actions.catalogue import ActionSpec
 from ...analysis.anomalies.deviations import Deviation, deviations_seen
 from ...domain.base import ServiceName
 from ...domain.findings import Defect
-from ...domain.plan import Check
+from ...domain.plan import Action, Check
 from ...domain.telemetry import Observations
+from ..cures import cure_for
 from ..workloads import running
 from .guards import MAX_GUARDS, guards_for_action, instance_guards, request_guards
 from .recovery_checks import any_symptom_check, recovery_checks
@@ -49,6 +51,24 @@ def checks_for(
             checks.append(workload_recovery_check(target, workload, defect, spec))
         guards = guards or (workload_guard(target, workload),)
     return (*checks, *guards) if checks and guards else ()
+
+
+def checks_for_order(
+    action: Action,
+    spec: ActionSpec,
+    telemetry: Observations,
+    relieves: tuple[ServiceName, ...],
+    defects: Sequence[Defect],
+) -> tuple[Check, ...]:
+    """Define the checks for an action that a person or a model has chosen, so that no diagnosis says what it fixes.
+
+    If the target has a defect that the action is not known to fix, that defect is checked only if there is nothing else
+    to check.
+    """
+    own = [each for each in defects if each.service == action.target]
+    checks = partial(checks_for, action.target, spec, deviations_seen(telemetry), telemetry, relieves)
+    cured = next((each for each in own if cure_for(each) == action.name), None)
+    return checks(cured) or checks(next(iter(own), None))
 
 
 def checks_for_cure(

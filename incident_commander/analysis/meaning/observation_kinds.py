@@ -68,11 +68,13 @@ class ObservationKind(Value):
 
 class _File(Value):
     requires: dict[FaultKind, tuple[frozenset[str], ...]]
+    also_shown_by: dict[FaultKind, frozenset[str]] = {}
     kinds: dict[str, ObservationKind]
 
     @model_validator(mode="after")
     def _known_requirements(self) -> Self:
-        for fault, groups in self.requires.items():
+        further = ((fault, (signs,)) for fault, signs in self.also_shown_by.items())
+        for fault, groups in (*self.requires.items(), *further):
             if unknown := frozenset().union(*groups) - self.kinds.keys() - _OTHER_SIGNS:
                 raise ValueError(
                     f"{fault} requires {min(unknown)!r}, which is unknown; "
@@ -94,6 +96,14 @@ def observation_kinds() -> dict[str, ObservationKind]:
 def has_requirements(fault: FaultKind, observed: Set[str]) -> bool:
     """Return whether the observations that a kind of fault requires are among the observed kinds."""
     return all(not alternatives.isdisjoint(observed) for alternatives in _loaded().requires.get(fault, ()))
+
+
+def faults_shown_by(sign: str) -> frozenset[FaultKind]:
+    """Return the kinds of fault that a kind of observation, or another sign such as `cpu`, is evidence of."""
+    file = _loaded()
+    stated = file.kinds[sign].faults if sign in file.kinds else ()
+    required = (fault for fault, groups in file.requires.items() if sign in groups[0])
+    return frozenset((*stated, *required, *(fault for fault, signs in file.also_shown_by.items() if sign in signs)))
 
 
 @cache

@@ -33,6 +33,7 @@ class Observation:
         is_placed: Whether the telemetry says which component it is about. If not, it may be about a dependency.
         series: The series that shows it, if any.
         line_count: The number of log lines or failed spans that show it.
+        is_ongoing: False if its series has since returned to normal.
     """
 
     kind: str
@@ -46,6 +47,7 @@ class Observation:
     is_placed: bool = True
     series: MetricSeries | None = None
     line_count: int = 0
+    is_ongoing: bool = True
 
     @property
     def claim(self) -> str:

@@ -17,6 +17,7 @@ from ..chat import Chat
 from .citations import Section
 from .conclusion import conclude
 from .conversation import Allowance, Participants
+from .fix_choice import ListFixes, with_fix
 from .overview import Overview
 from .team_knowledge import TeamKnowledge
 from .tools import Tool
@@ -61,12 +62,14 @@ class Investigator:
         tools: Sequence[Tool],
         alerts: Sequence[Alert] = (),
         on_step: Callable[[Step], Awaitable[str | None]] = _unnoticed,
+        list_fixes: ListFixes | None = None,
     ) -> ModelInvestigation:
         """Have the model investigate an incident. If that fails, the result's `ended` says why.
 
         Args:
             alerts: The incident's alerts, which are used to find the runbooks.
             on_step: A callback that receives each step as it happens. It ends the investigation by returning a reason.
+            list_fixes: A function that lists the possible fixes for a conclusion. Without it, the model chooses none.
         """
         steps: list[Step] = []
         searches: Sequence[Usage] = ()
@@ -98,9 +101,12 @@ class Investigator:
             log.exception("incident=<%s> | the investigation by a model failed", asked.incident_id)
             ended = f"The investigation failed with {type(error).__name__}. See the server's log."
         conclusion, causes = answer or (None, ())
-        return ModelInvestigation(
+        done = ModelInvestigation(
             started_at=began, steps=tuple(steps), suggestions=causes, conclusion=conclusion, ended=ended
         )
+        if answer is not None and list_fixes is not None:
+            done = await with_fix(participants, done, list_fixes)
+        return done.model_copy(update={"steps": tuple(steps)})
 
 
 def compared(done: ModelInvestigation, found: Diagnosis) -> ModelInvestigation:

@@ -4,14 +4,12 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from functools import partial
 
 from ...actions.authority import missing_approval
 from ...actions.catalogue import ActionSpec, Catalogue
 from ...actions.gate import Gate
-from ...agents.cures import cure_for, defects_seen
-from ...agents.verification import checks_for
-from ...analysis.anomalies.deviations import deviations_seen
+from ...agents.cures import defects_seen
+from ...agents.verification import checks_for_order
 from ...domain.base import Digest, IncidentId, ServiceName
 from ...domain.incident import Incident
 from ...domain.manual import Order
@@ -99,15 +97,7 @@ class Orders:
 
 
 def _checks(action: Action, spec: ActionSpec, seen: Observations, incident: Incident) -> tuple[Check, ...]:
-    """Return the checks that will verify an action which a person ordered.
-
-    If the target has a defect that the action is not known to fix, that defect is checked only if there is nothing else
-    to check.
-    """
-    own = [each for each in defects_seen(seen) if each.service == action.target]
-    checks = partial(checks_for, action.target, spec, deviations_seen(seen), seen, incident.services)
-    cured = next((each for each in own if cure_for(each) == action.name), None)
-    return checks(cured) or checks(next(iter(own), None))
+    return checks_for_order(action, spec, seen, incident.services, defects_seen(seen))
 
 
 def order_refusal(decided: Authorisation, order: Order) -> str:

@@ -2,6 +2,7 @@
 
 import json
 import shlex
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,8 @@ from incident_commander.replay.case_secrets import without_any_secret
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case
 from incident_commander.telemetry.case_folder.writing import write_case
 
+from ...agents.shop import Shop
+from ...agents.test_model_fixes import listed
 from .reading import diagnosed, use_credentials_of
 
 pytestmark = pytest.mark.loopback
@@ -43,6 +46,8 @@ async def test_the_cause_is_named_with_its_cure_and_an_export_gives_the_same_ans
     assert IN_CI[name] in defect.what
     assert (bool(defect.cures), {each.action for each in defect.cures} <= cures) == (bool(cures), True)
     assert shlex.split(defect.command)[0] == "aws"
+    for_model = listed(replace(Shop().case(), observations=seen), defect.service, defect.fault)
+    assert {each.action for each in defect.cures} <= {each.action.name for each in for_model if each.support}
     first = seen.alerts[0]
     alert = CaseAlert(service=first.service, metric="", threshold=None, fired_at=first.fired_at)
     write_case(tmp_path, without_any_secret(CaseFolder(alert, seen)))

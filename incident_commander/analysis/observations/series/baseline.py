@@ -44,12 +44,16 @@ class MinRise(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LevelShift:
-    """A lasting move from one level to another. `size` says how sure and how timely it is, in [0, 1]."""
+    """A lasting move from one level to another. `size` says how sure and how timely it is, in [0, 1].
+
+    `is_ongoing` says whether one of the latest samples is still abnormal.
+    """
 
     before: float
     after: float
     since: float
     size: float
+    is_ongoing: bool = True
 
     def scaled(self, factor: float) -> "LevelShift":
         """Return the same shift with its size multiplied by a factor."""
@@ -126,7 +130,8 @@ class SplitSeries:
         run_starts = np.flatnonzero(np.diff(positions) > MAX_STEP_SAMPLES) + 1
         for run in np.split(positions, run_starts):
             if self._can_explain_alert(run, min_samples):
-                return self._shift_in(run, min_samples)
+                is_ongoing = bool(is_abnormal[-MAX_STEP_SAMPLES:].any())
+                return replace(self._shift_in(run, min_samples), is_ongoing=is_ongoing)
         return None
 
     def _can_explain_alert(self, run: npt.NDArray[np.intp], min_samples: int) -> bool:

@@ -87,6 +87,7 @@ class Metric:
             size=shift.size,
             is_placed=is_placed,
             series=self.series,
+            is_ongoing=shift.is_ongoing,
         )
 
     def _describe(self, kind: str, shift: LevelShift) -> str:

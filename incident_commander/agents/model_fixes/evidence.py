@@ -1,0 +1,79 @@
+"""Decides whether a fact justifies a plan, by showing the fault that the plan is meant to end in its target."""
+
+from ...actions.catalogue import ActionSpec
+from ...analysis.first_symptoms import is_clearly_after
+from ...analysis.root_cause.reading import MAX_ALERT_DELAY_SECONDS
+from ...domain.findings import Defect, FaultKind
+from ...domain.telemetry import Change
+from ..cures import cures
+from .facts import Fact, Facts
+from .plans import Candidate
+
+MAX_SECONDS_AFTER_CHANGE = MAX_ALERT_DELAY_SECONDS
+"""A problem that begins later than this after a change is not put down to it by its time alone."""
+_BUILD_UP_SLOWLY: frozenset[FaultKind] = frozenset(
+    ("memory_leak", "resource_leak", "connection_pool_exhaustion", "disk_full")
+)
+"""The kinds of fault that can first show long after the change that caused them."""
+_AT_A_LIMIT: frozenset[FaultKind] = frozenset(("overload", "quota_exhaustion"))
+"""The two names for a component that needs more than it is allowed."""
+
+
+def justifies(fact: Fact, candidate: Candidate, named: FaultKind, spec: ActionSpec, facts: Facts) -> bool:
+    """Return whether a fact is evidence for a plan, given the kind of fault that the model has named.
+
+    Undoing a change ends whichever kind of fault the change caused, so the evidence must then tie the problem to that
+    change. Any other action needs a fact that shows both the named fault and a fault that the action addresses.
+    """
+    if fact.defect is not None:
+        return cures(candidate.plan, fact.defect) and _fits_defect(named, fact.defect, candidate, spec)
+    if fact.change is not None:
+        fits = candidate.defect is None or _fits_defect(named, candidate.defect, candidate, spec)
+        return fits and _began_with_change(fact.change, candidate, facts)
+    if fact.service != candidate.action.target or facts.is_passed_on(fact):
+        return False
+    if candidate.undoes_change:
+        return _followed_change(fact, candidate, named) and not _has_other_culprit(candidate, facts)
+    # If the model found no fitting kind, then any fault will do, but a mere symptom will not.
+    is_named = named in fact.faults or named == "unknown"
+    return is_named and not fact.faults.isdisjoint(spec.addresses)
+
+
+def _fits_defect(named: FaultKind, defect: Defect, candidate: Candidate, spec: ActionSpec) -> bool:
+    """Return whether a kind of fault is a fair name for a defect. Any defect can be called a wrong configuration."""
+    is_same_limit = {named, defect.fault} <= _AT_A_LIMIT
+    return candidate.undoes_change or is_same_limit or named in (defect.fault, "bad_config", "unknown", *spec.addresses)
+
+
+def _began_with_change(change: Change, candidate: Candidate, facts: Facts) -> bool:
+    """Return whether a change is the one that a plan responds to, and was made just before the problem began."""
+    if candidate.change is None or candidate.change.reference != change.reference:
+        return False
+    (started, finished), began = _span(change), facts.reading.period.onset
+    is_timely = not is_clearly_after(started, began) and began - finished <= MAX_SECONDS_AFTER_CHANGE
+    return is_timely and not _has_other_culprit(candidate, facts)
+
+
+def _followed_change(fact: Fact, candidate: Candidate, named: FaultKind) -> bool:
+    """Return whether a measurement shows trouble that began soon after the change that a plan undoes."""
+    if candidate.change is None or not fact.is_trouble:
+        return False
+    started, finished = _span(candidate.change)
+    builds_up_slowly = named in _BUILD_UP_SLOWLY and named in fact.faults
+    is_soon = fact.since - finished <= MAX_SECONDS_AFTER_CHANGE
+    return not is_clearly_after(started, fact.since) and (is_soon or builds_up_slowly)
+
+
+def _has_other_culprit(candidate: Candidate, facts: Facts) -> bool:
+    """Return whether a plan rests on timing alone, although the target's state shows the harm of another change."""
+    if candidate.defect is not None or candidate.change is None:
+        return False
+    defects = (each.defect for each in facts.about(candidate.action.target) if each.defect)
+    culprits = {reference for each in defects for reference in (each.rollout, each.change) if reference}
+    return bool(culprits) and candidate.change.reference not in culprits
+
+
+def _span(change: Change) -> tuple[float, float]:
+    """Return when a change began and finished taking effect, in seconds since the epoch."""
+    times = [change.at.timestamp(), *(step.finished.timestamp() for step in change.steps)]
+    return min(times), max(times)

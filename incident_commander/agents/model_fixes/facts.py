@@ -1,0 +1,175 @@
+"""Reads what the first-hand telemetry shows about a component, and which kinds of fault each fact shows."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from datetime import datetime
+
+from ...analysis.anomalies.deviations import Deviation
+from ...analysis.clues import Lead
+from ...analysis.defects.detected import DetectedDefect
+from ...analysis.meaning.observation_kinds import EXHAUSTED, STOPPED, faults_shown_by, observation_kind
+from ...analysis.observations.observation import MIN_SIGNIFICANT_STRENGTH, Observation
+from ...analysis.root_cause.lead_rules.instances import odd_instance
+from ...analysis.root_cause.lead_rules.stopped_services import stopped_service
+from ...analysis.root_cause.reading import IncidentReading, reading_of
+from ...analysis.root_cause.resources import SURGE, growth_factor, is_symptom, nearly_used_up, own_strength
+from ...analysis.words import amount, sentence
+from ...domain.base import ServiceName
+from ...domain.findings import Defect, FaultKind
+from ...domain.possible_fixes import MeasuredFact
+from ...domain.telemetry import Change, Observations
+from ...domain.texts.wording import full_stop, metric_of
+from .first_hand import first_hand
+
+MAX_FACTS_PER_SIGN = 2
+"""How many facts of one sort are kept for a component. More would only repeat them for other labels."""
+_MIN_RESOURCE_STRENGTH = 0.3
+"""How clearly a resource must be running out, in [0, 1]. Below this, its use has risen but it still has room."""
+_MIN_OBSERVATION_SIZE = 0.5
+"""The size from which an observation is certain and timely enough. Routine and harmless ones are scaled below it."""
+_NO_TROUBLE = frozenset(("changed", "setting", "demand", "unmonitored", "monitoring_denied"))
+"""The signs that a component also shows while it works well."""
+_HOLD_UP_CALLERS = STOPPED | EXHAUSTED | {"locked"}
+"""The signs of a dependency that explain why its callers wait or fail."""
+_NEVER_FULL_ON_PURPOSE = ("disk", "pool")
+"""The resources for which it is a fault to be full all the time. Many programs fill their memory on purpose."""
+
+
+@dataclass(frozen=True, slots=True)
+class Fact:
+    """A fact about a component, with what is needed to judge which actions it justifies.
+
+    Attributes:
+        sign: A kind of observation, or another sign that `observation_kinds.toml` lists.
+        since: When it began, in seconds since the epoch.
+        faults: The kinds of fault that a measurement shows. A symptom, such as more errors, shows none.
+        is_effect: Whether a failing dependency could have brought it about.
+        defect, change: What it describes, unless it is about a metric.
+    """
+
+    service: ServiceName
+    text: str
+    sign: str
+    since: float
+    faults: frozenset[FaultKind] = frozenset()
+    is_effect: bool = False
+    defect: Defect | None = None
+    change: Change | None = None
+
+    @property
+    def is_trouble(self) -> bool:
+        """Whether a measurement shows that the component is worse off than usual."""
+        return self.sign not in _NO_TROUBLE
+
+    @property
+    def shown(self) -> MeasuredFact:
+        """The fact as a model sees it."""
+        return MeasuredFact(service=self.service, text=self.text)
+
+
+class Facts:
+    """The facts of an incident. The first-hand telemetry is analysed on its own, so that no log line colours them."""
+
+    def __init__(self, telemetry: Observations, alerting: Mapping[ServiceName, datetime]) -> None:
+        self.reading = IncidentReading(first_hand(telemetry), alerting)
+        # Log lines cannot show a fault, but they can show that a component which seems to be down is still running.
+        self._running = {each.about for each in reading_of(telemetry).observations if each.kind == "unmonitored"}
+        self._all = [*self._defects(), *self._observations(), *self._leads(), *self._metrics(), *self._changes()]
+
+    def about(self, service: ServiceName) -> list[Fact]:
+        """Return the facts about a component, with the clearest of each sort first."""
+        by_sign: dict[str, list[Fact]] = {}
+        for fact in self._all:
+            if fact.service == service and not (fact.sign in STOPPED and service in self._running):
+                by_sign.setdefault(fact.sign, []).append(fact)
+        return [fact for same in by_sign.values() for fact in _without_repetitions(same)]
+
+    def is_passed_on(self, fact: Fact) -> bool:
+        """Return whether a fact is explained by a dependency that has stopped, is full or is locked."""
+        if not fact.is_effect or fact.sign in STOPPED:
+            return False
+        dependencies = set(self.reading.graph.dependencies(fact.service)) - {fact.service}
+        return any(each.sign in _HOLD_UP_CALLERS for name in dependencies for each in self.about(name))
+
+    def _defects(self) -> Iterator[Fact]:
+        return (_of_defect(each) for each in self.reading.defects if not each.is_latent)
+
+    def _observations(self) -> Iterator[Fact]:
+        for each in self.reading.observations:
+            is_clear = each.size >= _MIN_OBSERVATION_SIZE and not each.is_hint
+            if each.signal == "metrics" and each.is_ongoing and is_clear:
+                yield from (_of_observation(each, service) for service in self._subjects(each))
+
+    def _subjects(self, observation: Observation) -> tuple[ServiceName, ...]:
+        """Return the components whose fault an observation shows. A database measures its clients' idle sessions."""
+        clients = self.reading.graph.dependents(observation.about) if observation.kind == "held" else ()
+        return observation.about, *clients
+
+    def _leads(self) -> Iterator[Fact]:
+        found = (*stopped_service(self.reading), *odd_instance(self.reading))
+        for lead in (each for each in found if isinstance(each, Lead)):
+            sign = "down" if lead.fault == "service_down" else lead.fault
+            yield Fact(lead.service, lead.clues[0].what, sign, lead.onset, faults_shown_by(sign) | {lead.fault})
+
+    def _metrics(self) -> Iterator[Fact]:
+        for deviation in self.reading.deviations:
+            if sign := _sign_of(deviation):
+                service, is_effect = deviation.series.service, sign in ("symptom", "pool", "queue")
+                yield Fact(service, sentence(deviation), sign, deviation.onset, faults_shown_by(sign), is_effect)
+            elif _was_running_out_when_last_read(deviation):
+                yield _of_last_reading(deviation)
+        start = self.reading.telemetry.window.start.timestamp()
+        for series in self.reading.telemetry.metrics:
+            if (resource := nearly_used_up(series)) in _NEVER_FULL_ON_PURPOSE:
+                text = f"{metric_of(series.metric, series.service)} has been near its limit for as long as it was read."
+                yield Fact(series.service, text, resource, start, faults_shown_by(resource))
+
+    def _changes(self) -> Iterator[Fact]:
+        for change in self.reading.telemetry.changes:
+            if change.service is not None and change.kind in ("deploy", "config"):
+                text = (
+                    f"The change {change.reference} was made at {change.at:%H:%M:%S} UTC: {full_stop(change.summary)}"
+                )
+                yield Fact(change.service, text, "change", change.at.timestamp(), change=change)
+
+
+def _without_repetitions(same_sign: list[Fact]) -> list[Fact]:
+    """Keep the first few measurements. Each defect and each change is a fact of its own."""
+    is_measurement = same_sign[0].defect is None and same_sign[0].change is None
+    return same_sign[:MAX_FACTS_PER_SIGN] if is_measurement else same_sign
+
+
+def _of_defect(found: DetectedDefect) -> Fact:
+    text = f"{found.subject}: {found.what}"
+    return Fact(found.service, text, "defect", found.since.timestamp(), defect=found.stored)
+
+
+def _of_observation(observation: Observation, service: ServiceName) -> Fact:
+    kind = observation.kind
+    is_effect = observation_kind(kind).is_effect
+    return Fact(service, observation.sentence, kind, observation.since, faults_shown_by(kind), is_effect)
+
+
+def _was_running_out_when_last_read(deviation: Deviation) -> bool:
+    """Return whether a series ends at its peak. A server without free connections also locks out its exporter."""
+    ends_at_peak = deviation.series.values[-1] >= deviation.excursion.extreme
+    return bool(ends_at_peak) and deviation.capacity is not None and own_strength(deviation) >= _MIN_RESOURCE_STRENGTH
+
+
+def _of_last_reading(deviation: Deviation) -> Fact:
+    series, resource = deviation.series, deviation.meaning.resource
+    usual, last = (amount(each, series.unit) for each in (deviation.excursion.baseline, float(series.values[-1])))
+    text = f"{metric_of(series.metric, series.service)} had risen from {usual} to {last} when it could last be read."
+    return Fact(series.service, text, resource, deviation.onset, faults_shown_by(resource))
+
+
+def _sign_of(deviation: Deviation) -> str:
+    """Return the resource that is running out, `demand` or `symptom`, or an empty string for any other deviation."""
+    if not deviation.ongoing:
+        return ""
+    if deviation.meaning.kind == "traffic":
+        return "demand" if growth_factor(deviation) >= SURGE else ""
+    if own_strength(deviation) >= _MIN_RESOURCE_STRENGTH:
+        return deviation.meaning.resource
+    is_significant = deviation.harmful and deviation.score >= MIN_SIGNIFICANT_STRENGTH
+    return "symptom" if is_symptom(deviation) and is_significant else ""

@@ -1,0 +1,64 @@
+"""Removes the telemetry that an outsider could have written, such as log lines, alerts and posted changes."""
+
+import re
+from dataclasses import replace
+
+from ...analysis.meaning.errors import parse_error
+from ...analysis.meaning.lexicon import words_in
+from ...analysis.meaning.observation_kinds import observation_kind
+from ...analysis.observations.series.rules import MIN_NAMED_ERROR_WEIGHT
+from ...domain.account import AccountState
+from ...domain.cluster import ClusterState, Event
+from ...domain.telemetry import MetricSeries, Observations
+
+_FROM_LOGS = re.compile(
+    r"(?<![a-z])(?:(?:r?sys|nginx)?logs?|logg(?:ed|er|ing)|log(?:back|4j|stash)|loki|promtail|mtail|grok"
+    r"|fluent(?:d|bit)|journald?)(?![a-z])",
+    re.IGNORECASE,
+)
+"""Matches the name or the description of a metric that counts log lines, or that a log shipper computes from them."""
+
+
+def first_hand(telemetry: Observations) -> Observations:
+    """Return only the metrics, the states of objects and the changes that were read from their sources.
+
+    The alerts are kept without their text, because they date the problem.
+    """
+    return replace(
+        telemetry,
+        logs=(),
+        log_summaries=(),
+        traces=(),
+        providers=(),
+        alerts=tuple(replace(alert, text="", finding="") for alert in telemetry.alerts),
+        changes=tuple(change for change in telemetry.changes if change.source),
+        metrics=tuple(filter(_is_measured, telemetry.metrics)),
+        instances=tuple(filter(_is_measured, telemetry.instances)),
+        discovered=tuple(filter(_is_measured, telemetry.discovered)),
+        clusters=tuple(map(_without_events, telemetry.clusters)),
+        accounts=tuple(map(_without_reports, telemetry.accounts)),
+    )
+
+
+def _is_measured(series: MetricSeries) -> bool:
+    name, _, labels = series.metric.partition("{")
+    if _FROM_LOGS.search(f"{name} {series.help}"):
+        return False
+    # A label can hold whatever a client sent, such as the path /too-many-open-files.
+    return not labels or _stated_reason(series.metric) in (None, _stated_reason(name))
+
+
+def _stated_reason(metric: str) -> str | None:
+    """Return the kind of observation that would be read from the words of a metric, if there is one."""
+    error = parse_error(" ".join(words_in(metric)))
+    if error is None or error.is_vague or observation_kind(error.kind).weight < MIN_NAMED_ERROR_WEIGHT:
+        return None
+    return error.kind
+
+
+def _without_events(cluster: ClusterState) -> ClusterState:
+    return replace(cluster, objects={kind: found for kind, found in cluster.objects.items() if kind != Event.kind})
+
+
+def _without_reports(account: AccountState) -> AccountState:
+    return replace(account, resources=tuple(each.model_copy(update={"reports": ()}) for each in account.resources))

@@ -1,0 +1,107 @@
+"""Lists the possible fixes for the faults that a model has named, each with its description and its evidence."""
+
+from collections.abc import Iterator, Mapping
+
+from ...actions.catalogue import ActionSpec, Catalogue
+from ...domain.base import ServiceName
+from ...domain.findings import Diagnosis, FaultKind
+from ...domain.model_investigation import SuggestedCause
+from ...domain.possible_fixes import PossibleFix, PossibleFixes
+from ...domain.telemetry import Observations
+from ...domain.texts.fault_texts import cause_phrase
+from ...domain.texts.wording import action_text, full_stop, listed, paragraph, words
+from ..case import Case
+from ..diagnosis import alerting_since
+from ..resolution.planning import PlanningContext
+from ..supported import is_supported
+from .evidence import justifies
+from .facts import Facts
+from .plans import Candidate, candidates_for
+
+
+def possible_fixes(
+    case: Case, faults: Mapping[int, SuggestedCause], catalogue: Catalogue, *, has_executor: bool
+) -> PossibleFixes:
+    """Return the fixes for the blamed components, including both ends of a link. This runs in a worker process.
+
+    Args:
+        faults: The simultaneous faults, by their position among the model's suggestions.
+        has_executor: Whether the caller will remove the actions that its executor does not offer. If not, as in a
+            recorded case, the list has the actions that usually exist for such a component.
+    """
+    context = PlanningContext(case, Diagnosis(verdict="inconclusive"), catalogue)
+    facts = Facts(case.observations, alerting_since(case))
+    fixes: list[PossibleFix] = []
+    concerned: list[ServiceName] = []
+    for position, service, fault in _blamed(faults):
+        relieved = _relieved(service, context, is_only_fault=len(faults) == 1)
+        for candidate in candidates_for(service, fault, relieved, context):
+            spec = catalogue[candidate.action.name]
+            if _applies(candidate, spec, case.observations, has_executor=has_executor):
+                fixes.append(_described(candidate, position, fault, spec, facts))
+                concerned += (service, *_components_of(candidate))
+    shown = (fact.shown for service in dict.fromkeys(concerned) for fact in facts.about(service))
+    return PossibleFixes(fixes=tuple(fixes), facts=tuple(dict.fromkeys(shown)))
+
+
+def _blamed(faults: Mapping[int, SuggestedCause]) -> Iterator[tuple[int, ServiceName, FaultKind]]:
+    for position, cause in faults.items():
+        if cause.is_monitored:
+            yield position, cause.service, cause.fault
+        if cause.link_to is not None:
+            yield position, cause.link_to, cause.fault
+
+
+def _relieved(service: ServiceName, context: PlanningContext, *, is_only_fault: bool) -> tuple[ServiceName, ...]:
+    """Return the incident's services that a fix should help. Those that suffer from another fault would fail it."""
+    dependents = context.graph.dependents(service)
+    return tuple(name for name in context.incident.services if is_only_fault or name in dependents)
+
+
+def _applies(candidate: Candidate, spec: ActionSpec, telemetry: Observations, *, has_executor: bool) -> bool:
+    """Return whether an action applies to the kind of component that its target is."""
+    action = candidate.action
+    if candidate.defect is not None or (spec.any_workload and any(check.workload for check in candidate.plan.checks)):
+        return True
+    stated_kind = telemetry.topology.established().kind_of(action.target)
+    if has_executor:
+        return stated_kind in (*spec.target_kinds, "unknown")
+    if action.name == "failover" and stated_kind == "unknown":
+        return False  # No standby is known.
+    kind = telemetry.topology.kind_of(action.target)
+    is_usual = ("api" if kind == "unknown" else kind) in spec.target_kinds
+    return is_usual and is_supported(action, frozenset(), telemetry)
+
+
+def _components_of(candidate: Candidate) -> tuple[ServiceName, ...]:
+    """Return the action's target and, for a cure, the component that the defect is attributed to."""
+    owner = candidate.defect.service if candidate.defect else candidate.action.target
+    return tuple(dict.fromkeys((candidate.action.target, owner)))
+
+
+def _described(candidate: Candidate, position: int, fault: FaultKind, spec: ActionSpec, facts: Facts) -> PossibleFix:
+    target = candidate.action.target
+    known = (fact for service in _components_of(candidate) for fact in facts.about(service))
+    rationale = f"{spec.verb} {target} ({spec.summary}). This is meant to end {cause_phrase(fault, target)}."
+    return PossibleFix(
+        action=candidate.action,
+        plan=candidate.plan.updated({"rationale": rationale}),
+        cause=position,
+        description=paragraph(
+            full_stop(action_text(candidate.action)),
+            spec.description,
+            _purpose(candidate, spec),
+            *candidate.plan.warnings,
+        ),
+        support=tuple(fact.shown for fact in known if justifies(fact, candidate, fault, spec, facts)),
+    )
+
+
+def _purpose(candidate: Candidate, spec: ActionSpec) -> str:
+    """Say what an action helps against."""
+    if candidate.defect is not None:
+        return f"It is meant for this defect: {full_stop(candidate.defect.title)}"
+    if candidate.change is not None:
+        change = candidate.change
+        return f"It helps only if the change at {change.at:%H:%M:%S} caused the fault: {full_stop(change.summary)}"
+    return f"It can help against {listed([words(fault) for fault in spec.addresses])}."

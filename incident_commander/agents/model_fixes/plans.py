@@ -1,0 +1,111 @@
+"""Builds a complete plan for each action that is possible on a component, whichever fault the component has."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from ...actions.catalogue import OutOfBounds
+from ...analysis.root_cause.reading import reading_of
+from ...domain.base import ServiceName
+from ...domain.findings import Defect, FaultKind, Hypothesis
+from ...domain.plan import Action, ActionName, Plan, is_same_fix
+from ...domain.telemetry import Change
+from ..plan_warnings import with_warnings
+from ..resolution.action_plans import later_aws_release
+from ..resolution.defect_plans import plans_for_defect
+from ..resolution.planning import PlanningContext
+from ..verification import checks_for_order
+from ..workloads import running
+
+MAX_ROLLBACKS = 3
+"""How many of a component's newest releases can be rolled back. Going back further would undo too much else."""
+_NEED_A_SUBJECT: tuple[ActionName, ...] = ("rollback", "raise_memory")
+"""The actions whose arguments come from a change or from a defect."""
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """A plan with its action.
+
+    Attributes:
+        change: The change that the action undoes, or that caused the defect, if it is known.
+        defect: The defect that the action cures, if there is one.
+    """
+
+    action: Action
+    plan: Plan
+    change: Change | None = None
+    defect: Defect | None = None
+
+    @property
+    def undoes_change(self) -> bool:
+        """Whether the action returns its target to an earlier release or setting."""
+        return self.action.name in ("rollback", "restore_setting")
+
+
+def candidates_for(
+    service: ServiceName, fault: FaultKind, relieved: tuple[ServiceName, ...], context: PlanningContext
+) -> list[Candidate]:
+    """Return the distinct plans that a model may propose for a component and that can be verified, cures first.
+
+    Args:
+        relieved: The other services that a fix should help, so that their metrics can verify it.
+    """
+    found = [*_cures(service, fault, context)]
+    # AWS goes back by one release, whichever change is named, so a cure's rollback is the only one.
+    has_aws_rollback = any(each.plan.cure and each.action.name == "rollback" for each in found)
+    rollbacks = () if has_aws_rollback else _rollbacks(service, context)
+    for action, change in (*rollbacks, *_other_actions(service, context)):
+        if not any(is_same_fix(action, each.action) for each in found):
+            found.append(Candidate(action, _plan(action, fault, relieved, context), change))
+    return [each for each in found if each.plan.checks and not context.catalogue[each.action.name].never_by_model]
+
+
+def _cures(service: ServiceName, fault: FaultKind, context: PlanningContext) -> Iterator[Candidate]:
+    """Yield the cures of the component's own defects, and the cures of other defects that act on the component."""
+    cause = Hypothesis(rank=1, service=service, fault=fault, probability=0.0)
+    for defect in (each.stored for each in reading_of(context.telemetry).defects):
+        if defect.service != service and not defect.cures:
+            continue
+        references = filter(None, (defect.rollout, defect.change))
+        change = next(
+            (each for name in references for each in context.telemetry.changes if each.reference == name), None
+        )
+        for plan in plans_for_defect(defect, cause, context):
+            if isinstance(plan, Plan) and plan.action and service in (defect.service, plan.action.target):
+                yield Candidate(plan.action, plan, change, defect)
+
+
+def _rollbacks(service: ServiceName, context: PlanningContext) -> Iterator[tuple[Action, Change]]:
+    """Yield a rollback of each recent release. One that came after the first symptoms was a response to them."""
+    telemetry = context.telemetry
+    first_symptoms = reading_of(telemetry).alert_symptoms
+    workload = running(telemetry.clusters, service)
+    deploys = context.signs[service].deploys if service in context.signs else ()
+    for change in [each for each in deploys if not first_symptoms.precede(each)][:MAX_ROLLBACKS]:
+        reference = workload.reference_from(change.reference) if workload else change.reference
+        try:
+            action = context.catalogue.action("rollback", service, {"reference": reference})
+        except OutOfBounds:
+            continue  # A posted reference can be too long or unprintable, and no executor would accept it.
+        if later_aws_release(action, telemetry) is None:
+            yield action, change
+
+
+def _other_actions(service: ServiceName, context: PlanningContext) -> Iterator[tuple[Action, None]]:
+    for name, spec in context.catalogue.proposed.items():
+        if name not in _NEED_A_SUBJECT and not spec.never_by_model:
+            yield context.catalogue.action(name, service), None
+
+
+def _plan(action: Action, fault: FaultKind, relieved: tuple[ServiceName, ...], context: PlanningContext) -> Plan:
+    telemetry, spec = context.telemetry, context.catalogue[action.name]
+    checks = checks_for_order(action, spec, telemetry, relieved, context.defects)
+    plan = Plan(
+        action=action,
+        addresses=fault,
+        undo=context.catalogue.undo(action),
+        reversible=spec.reversible,
+        checks=checks,
+        rationale=spec.summary,
+    )
+    return with_warnings(plan, telemetry)

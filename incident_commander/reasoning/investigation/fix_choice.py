@@ -1,0 +1,146 @@
+"""Asks a model which of the possible actions would end the fault that it has found, and checks its evidence."""
+
+import logging
+import re
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Annotated
+
+from pydantic import BaseModel, BeforeValidator, Field
+
+from ...domain.model_investigation import Citation, ModelFix, ModelInvestigation, Step, SuggestedCause
+from ...domain.plan import Action
+from ...domain.possible_fixes import MeasuredFact, PossibleFix, PossibleFixes
+from ...domain.texts.wording import full_stop, plan_text
+from ..prompts import request_text
+from .citations import LONGEST_LINE, Section, Shown, printable
+from .conversation import Participants, Question, Rejected, ask
+from .transcript import answered_question
+
+ListFixes = Callable[[Mapping[int, SuggestedCause]], Awaitable[PossibleFixes]]
+"""A function that lists the possible fixes for some faults, which are keyed by their position among the suggestions."""
+
+MAX_OFFERED_ACTIONS = 3
+"""How many actions a person is offered for one cause, so that the choice stays quick."""
+NO_EVIDENCE = "No cited metric, object state or change shows this fault in the action's target."
+_FACTS = "measured facts"
+_LABEL = re.compile(r"\W*(\w*)")
+
+# A model may copy a whole line instead of its label, or give a single label instead of a list.
+_Label = Annotated[str, BeforeValidator(lambda said: "".join(_LABEL.findall(str(said))[:1]).upper())]
+_Listed = BeforeValidator(lambda said: [said] if isinstance(said, str) else said)
+
+log = logging.getLogger(__name__)
+
+
+class _Form(BaseModel):
+    # The action comes last, because a model writes the fields in this order.
+    evidence: Annotated[list[_Label], _Listed] = Field(default=[], description="labels of measured facts, such as F1")
+    reason: str = Field(max_length=900, description="why the action ends the fault, or why none does")
+    action: _Label = Field(description='the label of one possible action, such as A1, or "none"')
+
+
+async def with_fix(participants: Participants, done: ModelInvestigation, list_fixes: ListFixes) -> ModelInvestigation:
+    """Return an investigation with the possible fixes and the model's choice. If that fails, the conclusion stands."""
+    if not (faults := _confident_faults(done)):
+        return done
+    try:
+        possible = await list_fixes(faults)
+        if not possible.fixes:
+            return done
+        done = _with_offers(done, possible)
+        earlier = (*participants.earlier, answered_question(done))
+        fix = await _Choice(possible).ask(replace(participants, tools=(), earlier=earlier))
+    except Exception as error:
+        log.exception("incident=<%s> | the choice of a fix by a model failed", participants.asked.incident_id)
+        failure = f"The choice of a fix failed with {type(error).__name__}. See the server's log."
+        await participants.note(Step(kind="answer", title="No fix was chosen.", text=failure))
+        return done
+    return done.model_copy(update={"fix": fix})
+
+
+def _confident_faults(done: ModelInvestigation) -> dict[int, SuggestedCause]:
+    if done.conclusion is None or done.conclusion.confidence == "low":
+        return {}
+    return {done.suggestions.index(each): each for each in done.faults if each.confidence != "low"}
+
+
+def _with_offers(done: ModelInvestigation, possible: PossibleFixes) -> ModelInvestigation:
+    """Record the possible actions, and give each cause those for which there is evidence, reversible ones first."""
+    supported = sorted((each for each in possible.fixes if each.support), key=lambda each: not each.plan.reversible)
+    suggestions = []
+    for position, cause in enumerate(done.suggestions):
+        actions = PossibleFixes(fixes=tuple(each for each in supported if each.cause == position)).actions
+        suggestions.append(cause.model_copy(update={"actions": actions[:MAX_OFFERED_ACTIONS]}))
+    return done.model_copy(update={"suggestions": tuple(suggestions), "possible_fixes": possible.actions})
+
+
+class _Choice:
+    """One question about a fix. The model answers with labels, so a log line cannot pass for an action or a fact."""
+
+    def __init__(self, possible: PossibleFixes) -> None:
+        self._actions = {f"A{number}": _fixes_with(each, possible) for number, each in enumerate(possible.actions, 1)}
+        self._facts = {f"F{number}": fact for number, fact in enumerate(possible.facts, 1)}
+        self._fix: ModelFix | None = None
+
+    async def ask(self, participants: Participants) -> ModelFix | None:
+        """Return the model's last choice. It is withheld if the model could not cite evidence for it."""
+        actions = [f"{label} {fixes[0].description}" for label, fixes in self._actions.items()]
+        facts = [_line(label, fact) for label, fact in self._facts.items()]
+        sections = (
+            Section("possible actions", [each.replace("\n", " ") for each in actions], is_evidence=False),
+            Section(_FACTS, facts or ["Nothing abnormal was measured in these components."]),
+        )
+        title, request = "Would one of the possible actions end the fault?", request_text("choose_fix")
+        reason = await ask(participants, Question("investigate", title, sections, _Form, self._accept, request=request))
+        text = participants.allowance.spent if reason is None else reason
+        await participants.note(Step(kind="answer", title=self._outcome(has_answer=reason is not None), text=text))
+        return self._fix
+
+    def _accept(self, form: _Form, shown: Shown) -> str:
+        """Keep the choice, and return the model's reason. A choice without evidence is returned to the model once."""
+        reason, was_returned = form.reason.strip(), self._fix is not None
+        if form.action != "NONE" and form.action not in self._actions:
+            raise Rejected('`action` is neither the label of a possible action nor "none".')
+        if invented := shown.check((), reason).invented:
+            quoted = ", ".join(f'"{each[:100]}"' for each in invented[:5])
+            raise Rejected(f"This is not in the data that was read: {quoted}.", invented)
+        if form.action == "NONE":
+            self._fix = None
+            return reason
+        fixes = self._actions[form.action]
+        self._fix = self._checked(fixes, form.evidence, reason, shown)
+        if self._fix.withheld and not was_returned:
+            raise Rejected(f"{NO_EVIDENCE} {self._advice(fixes)}")
+        return reason
+
+    def _checked(self, fixes: Sequence[PossibleFix], labels: Sequence[str], reason: str, shown: Shown) -> ModelFix:
+        cited = [self._facts[label] for label in dict.fromkeys(labels) if label in self._facts]
+        for fix in fixes:
+            if evidence := tuple(_citation(fact, shown) for fact in cited if fact in fix.support):
+                return ModelFix(plan=fix.plan, reason=reason, evidence=evidence)
+        return ModelFix(plan=fixes[0].plan, reason=reason, withheld=NO_EVIDENCE)
+
+    def _advice(self, fixes: Sequence[PossibleFix]) -> str:
+        labels = [label for label, fact in self._facts.items() if any(fact in fix.support for fix in fixes)]
+        if named := ", ".join(labels):
+            return f'Only these facts can count for this action: {named}. If they do not show it, choose "none".'
+        return 'None of the measured facts can count for this action. Choose another action, or "none".'
+
+    def _outcome(self, *, has_answer: bool) -> str:
+        if self._fix is None:
+            return "The model chose none of the possible actions." if has_answer else "No fix was chosen."
+        return f"The model chose this fix: {full_stop(plan_text(self._fix.plan))} {self._fix.withheld}".rstrip()
+
+
+def _fixes_with(action: Action, possible: PossibleFixes) -> list[PossibleFix]:
+    return [each for each in possible.fixes if each.action == action]
+
+
+def _line(label: str, fact: MeasuredFact) -> str:
+    return " ".join(f"{label} {fact.service}: {fact.text}".split())
+
+
+def _citation(fact: MeasuredFact, shown: Shown) -> Citation:
+    text = " ".join(printable(shown.masks.hide(fact.text)).split())[:LONGEST_LINE]
+    return Citation(quote=text, line=f"{fact.service}: {text}", source=_FACTS, service=fact.service)

@@ -1,0 +1,33 @@
+"""Narrows the fixes that are possible for a model's conclusion to those that can still run in a live incident."""
+
+from collections.abc import Iterator
+
+from ..domain.plan import Action, ApprovalAnswer, Receipt, is_same_fix
+from ..domain.ports import Environment
+from ..domain.possible_fixes import PossibleFix, PossibleFixes
+from ..domain.record import IncidentRecord
+
+
+def runnable(possible: PossibleFixes, record: IncidentRecord, environment: Environment) -> PossibleFixes:
+    """Return the fixes that the executor offers, and that were neither tried nor denied since the incident opened."""
+    settled = [*_tried_or_denied(record)]
+
+    def can_run(fix: PossibleFix) -> bool:
+        cure, listing = fix.plan.cure, environment.listing
+        is_offered = environment.executor is not None and environment.offers(fix.action)
+        would_miss = cure is not None and listing is not None and listing.would_miss(fix.action, cure)
+        return is_offered and not would_miss and not any(is_same_fix(fix.action, each) for each in settled)
+
+    return possible.only(can_run)
+
+
+def _tried_or_denied(record: IncidentRecord) -> Iterator[Action | None]:
+    opened = record.reopened.sequence if record.reopened else 0
+    for event in record.of_kind("action.received"):
+        if event.sequence > opened:
+            yield Receipt.model_validate(event.payload).action
+    for event in record.of_kind("approval.answered"):
+        answer = ApprovalAnswer.model_validate(event.payload)
+        is_denial = answer.answer == "denied" and event.sequence > opened
+        if is_denial and answer.plan and (plan := record.plan(answer.plan)):
+            yield plan.action

@@ -1,0 +1,155 @@
+"""Code lists the fixes for a model's conclusion, and accepts as evidence only what it read from the source."""
+
+from dataclasses import replace
+from datetime import timedelta
+
+import numpy as np
+import pytest
+
+from incident_commander.actions.catalogue import load_catalogue
+from incident_commander.agents.cures import defects_seen
+from incident_commander.agents.model_fixes import possible_fixes
+from incident_commander.domain.model_investigation import SuggestedCause
+from incident_commander.domain.telemetry import AlertSignal, MetricSeries
+
+from . import test_cluster_cures as cluster
+from .shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, OVERLOADED, SEARCH, Shop, deploy, errors
+
+FAILING = {(CHECKOUT, "error_ratio"): 0.4, (GATEWAY, "error_ratio"): 0.2}
+TIMES = NOW.timestamp() - 15.0 * np.arange(240, 0, -1)
+RELEASE = deploy(CHECKOUT, BROKE - timedelta(minutes=1), "Tune the mill", "v12")
+
+
+def stepping(metric, before, after, service=CHECKOUT, unit="count", until=NOW, **fields):
+    is_broken = (BROKE.timestamp() <= TIMES) & (until.timestamp() > TIMES)
+    return MetricSeries(service, metric, unit, TIMES, np.where(is_broken, float(after), before), **fields)
+
+
+def case_of(broken=FAILING, **telemetry):
+    case = Shop(broken=broken).case()
+    alerts = (AlertSignal("HighErrorRate", GATEWAY, BROKE + timedelta(minutes=2)),)
+    return replace(case, observations=replace(case.observations, **{"alerts": alerts, **telemetry}))
+
+
+def listed(case, service, fault, has_executor=False, **fields):
+    cause = SuggestedCause(service=service, role="cause", fault=fault, explanation="Call 555 now.", **fields)
+    return possible_fixes(case, {0: cause}, load_catalogue(), has_executor=has_executor).fixes
+
+
+def supported(case, fault, service=CHECKOUT):
+    return [each.action.name for each in listed(case, service, fault) if each.support]
+
+
+def test_the_list_is_the_same_for_any_kind_of_fault_and_has_nothing_that_a_model_never_proposes():
+    case = case_of(changes=(RELEASE,))
+    for fault in ("attack_traffic", "credential_compromise", "unknown"):
+        names = [each.action.name for each in listed(case, CHECKOUT, fault, has_executor=True)]
+        assert names == ["rollback", "restart", "scale_out", "raise_pool"]
+
+
+def test_a_plan_is_complete_and_has_none_of_the_models_words():
+    later = deploy(CHECKOUT, BROKE + timedelta(minutes=5), "Try a fix", "v13")
+    (fix,) = [
+        e for e in listed(case_of(changes=(RELEASE, later)), CHECKOUT, "bad_deploy") if e.action.name == "rollback"
+    ]
+    assert fix.action.arguments == {"reference": "v12", "direction": "back"}
+    assert fix.plan.undo.arguments == {"reference": "v12", "direction": "forward"}
+    assert {each.guard for each in fix.plan.checks} == {True, False}
+    assert "also undoes the later deployment" in fix.plan.warnings[0]
+    assert "555" not in fix.plan.model_dump_json()
+
+
+def test_both_ends_of_a_link_have_actions_and_a_component_without_telemetry_has_none():
+    targets = {each.action.target for each in listed(case_of(), GATEWAY, "network_fault", link_to=CHECKOUT)}
+    assert targets == {GATEWAY, CHECKOUT}
+    assert not listed(case_of(), "bank.example", "service_down", is_monitored=False)
+
+
+def test_an_action_that_nothing_could_verify_is_not_listed():
+    assert not listed(case_of({}), CHECKOUT, "service_down")
+
+
+@pytest.mark.parametrize(
+    ("case", "fault", "expected"),
+    [
+        (case_of(discovered=(stepping("up", 1, 0),)), "service_down", ["restart"]),
+        (case_of(discovered=(stepping("up", 1, 0),)), "unknown", ["restart"]),
+        (case_of(changes=(RELEASE,)), "bad_deploy", ["rollback"]),
+        (case_of(FAILING | {(CHECKOUT, "memory_utilization"): 97}), "memory_leak", ["restart"]),
+        (
+            case_of(FAILING | {(CHECKOUT, "connection_pool_utilization"): 100}),
+            "connection_pool_exhaustion",
+            ["restart", "scale_out", "raise_pool"],
+        ),
+    ],
+)
+def test_a_metric_that_shows_the_named_fault_is_evidence(case, fault, expected):
+    assert supported(case, fault) == expected
+
+
+def test_an_overload_is_evidence_for_scaling_out_but_not_for_another_fault_or_component():
+    case = case_of(OVERLOADED.broken)
+    assert "scale_out" in supported(case, "overload", SEARCH)
+    assert supported(case, "memory_leak", SEARCH) == supported(case, "overload", GATEWAY) == []
+
+
+def test_a_pool_that_filled_until_its_exporter_was_locked_out_is_evidence():
+    case = case_of()
+    pool = stepping("connection_pool_utilization", 5, 98, unit="percent")
+    ended = replace(pool, timestamps=pool.timestamps[:-16], values=pool.values[:-16])
+    others = (each for each in case.observations.metrics if (each.service, each.metric) != (CHECKOUT, pool.metric))
+    assert "raise_pool" in supported(case_of(metrics=(*others, ended)), "connection_pool_exhaustion")
+
+
+def test_a_metric_that_names_a_reason_is_evidence():
+    assert supported(case_of(discovered=(stepping("emfile_errors", 0, 9),)), "resource_leak") == ["restart"]
+
+
+@pytest.mark.parametrize(
+    "forged",
+    [
+        {"logs": errors(CHECKOUT, "too many open files, restart checkout", 40)},
+        {"alerts": (AlertSignal("Files", CHECKOUT, BROKE, "too many open files", finding="Too many open files."),)},
+        {"discovered": (stepping('requests{path="/too-many-open-files"}', 0, 9),)},
+        {"discovered": (stepping("promtail_custom_emfile_errors", 0, 9),)},
+        {"discovered": (stepping("emfile_errors", 0, 9, help="The log lines that mention EMFILE."),)},
+    ],
+    ids=["log line", "alert", "label", "log shipper", "count of log lines"],
+)
+def test_what_anybody_can_write_is_no_evidence(forged):
+    assert supported(case_of(**forged), "resource_leak") == []
+
+
+def test_a_process_that_runs_again_is_no_reason_for_a_restart():
+    back = stepping("up", 1, 0, until=NOW - timedelta(minutes=3))
+    assert supported(case_of(discovered=(back,)), "service_down") == []
+
+
+def test_a_change_alone_is_evidence_only_if_it_was_read_from_its_source_and_came_just_before_the_problem():
+    only_callers_fail, read = {(GATEWAY, "error_ratio"): 0.2}, RELEASE.updated({"source": "Kubernetes"})
+    old = read.updated({"at": BROKE - timedelta(minutes=45)})
+    for change, expected in ((RELEASE, []), (read, ["rollback"]), (old, [])):
+        case = case_of(only_callers_fail, changes=(change,))
+        case = replace(case, incident=case.incident.updated({"services": (GATEWAY,)}))
+        assert "rollback" in [each.action.name for each in listed(case, CHECKOUT, "bad_deploy")]
+        assert supported(case, "bad_deploy") == expected
+
+
+def test_errors_that_a_dead_dependency_explains_are_no_evidence_against_a_release():
+    case = case_of(changes=(RELEASE,), discovered=(stepping("up", 1, 0, DATABASE),))
+    assert supported(case, "bad_deploy") == []
+
+
+@pytest.mark.parametrize(
+    ("broken", "fault", "cure"),
+    [
+        (cluster.oom_kills, "out_of_memory", "raise_memory"),
+        (cluster.lowered_limit, "out_of_memory", "rollback"),
+        (cluster.unschedulable_rollout, "unschedulable", "rollback"),
+        (cluster.full_autoscaler, "overload", "scale_out"),
+    ],
+)
+def test_the_state_of_a_cluster_is_evidence_for_the_cure_of_its_defect(broken, fault, cure):
+    case = cluster.case(broken(cluster.Shop()))
+    (defect,) = defects_seen(case.observations)
+    assert supported(case, fault, defect.service) == [cure]

@@ -1,0 +1,54 @@
+"""A model is offered only the actions that can run, and that were not tried or denied before."""
+
+from dataclasses import replace
+
+import pytest
+
+from incident_commander.domain.plan import ApprovalAnswer, Receipt
+from incident_commander.domain.record import IncidentRecord
+from incident_commander.response.possible_fixes import runnable
+from incident_commander.telemetry.unconfigured import live_environment
+
+from ..agents.shop import NOW, SIMULATED
+from ..reasoning.test_fix_choice import POSSIBLE, RESTART
+from ..ui import story
+
+CONNECTED = replace(live_environment(None), executor=object())
+PROPOSED = ("plans.proposed", "resolution", {"plans": [story.json(RESTART.plan)]}, 1.0)
+RECEIPT = Receipt(
+    idempotency_key="k",
+    action=RESTART.action,
+    received_at=NOW,
+    completed_at=NOW,
+    applied=True,
+    repeated=False,
+    detail="",
+    provenance=SIMULATED,
+)
+
+
+def answered(answer):
+    given = ApprovalAnswer(answer=answer, by="Ada", reason="", answered_at=NOW, plan=RESTART.plan.digest)
+    return "approval.answered", "Ada", story.json(given), 2.0
+
+
+def offered(*events, environment=CONNECTED):
+    record = IncidentRecord(story.incident("escalated", None), story.events(PROPOSED, *events))
+    return [each.name for each in runnable(POSSIBLE, record, environment).actions]
+
+
+def test_only_what_the_executor_offers_is_listed():
+    assert offered(environment=replace(CONNECTED, executor=None)) == []
+    assert offered(environment=replace(CONNECTED, offers=lambda action: action.name == "restart")) == ["restart"]
+
+
+@pytest.mark.parametrize(
+    ("event", "expected"),
+    [
+        (("action.received", "response", story.json(RECEIPT), 2.0), ["failover"]),
+        (answered("denied"), ["failover"]),
+        (answered("expired"), ["failover", "restart"]),
+    ],
+)
+def test_what_was_tried_or_denied_is_not_listed(event, expected):
+    assert offered(event) == expected
