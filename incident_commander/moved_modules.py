@@ -26,7 +26,7 @@ MOVED = {
     "agents.withheld_causes": "domain.texts.fault_texts",
     "analysis.advice": "domain.reasoning",
     "analysis.announced": "analysis.changes.planned_work",
-    "analysis.anomalies.second_opinion": "analysis.anomalies.streaming",
+    "analysis.anomalies.opinion_with_agreement": "analysis.anomalies.streaming",
     "analysis.anomalies.streaming.alarms": "analysis.anomalies.streaming.detector",
     "analysis.anomalies.streaming.counters": "analysis.anomalies.streaming.detector",
     "analysis.anomalies.streaming.signals": "analysis.anomalies.streaming.detector",

@@ -33,7 +33,12 @@ def cause(service="cart", fault="bad_deploy", confidence="high", **fields):
 UNMONITORED = cause(HOST, "dependency_failure", is_monitored=False)
 
 
-def concluded(*found, confidence="high", number=1, at=None):
+TITLE, SUMMARY = "Release v42 of cart cannot find its shard", "Every request to cart fails since the release at 14:00."
+WORDS = {"title": TITLE, "summary": SUMMARY}
+QUOTED = f"In the model's unverified words (high confidence): {TITLE}. {SUMMARY}"
+
+
+def concluded(*found, confidence="high", number=1, at=None, title="", summary="", **fields):
     """An investigation that found these causes, or that has this other outcome."""
     outcome, causes = (found[0], ()) if isinstance(found[0], str) else ("cause", found)
     conclusion = Conclusion(
@@ -42,9 +47,16 @@ def concluded(*found, confidence="high", number=1, at=None):
         explanation=f"It began when {PRIVATE}.",
         citations=CITED,
         check_next=f"Run {COMMAND}",
+        title=title,
+        summary=summary,
     )
     return ModelInvestigation(
-        number=number, started_at=at or utc_now(), suggestions=causes, conclusion=conclusion, ended="It answered."
+        number=number,
+        started_at=at or utc_now(),
+        suggestions=causes,
+        conclusion=conclusion,
+        ended="It answered.",
+        **fields,
     )
 
 
@@ -70,4 +82,4 @@ async def diagnose(database, incident, diagnosis):
 
 
 def has_model_text(written):
-    return any(each in written for each in MODEL_TEXTS)
+    return any(each in written for each in (*MODEL_TEXTS, TITLE, SUMMARY))

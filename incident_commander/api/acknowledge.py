@@ -58,7 +58,8 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         if share.holder and routing.person(share.holder) == routing.person(person):
             share = replace(share, holder=person)  # they acknowledged under the name of their account
         upcoming = None if share.holder else await upcoming_page(database, routing, incident_id, person)
-        summary = await summary_of(database, incident, upcoming, may_read=_may_read(reader, incident))
+        may_read, may_quote = _may_read(reader, incident), _may_quote_model(notifications, reader, person)
+        summary = await summary_of(database, incident, upcoming, may_read=may_read, may_quote_model=may_quote)
         onward: tuple[Choice, ...] = (Choice("Open incident", url),)
         options, refusal = await _to_approve(services, permission.identity.accounts, incident, reader, person)
         summary = replace(summary, approval_refusal=refusal)
@@ -151,6 +152,13 @@ async def _to_approve(
 
 def _may_read(reader: Operator, incident: Incident) -> bool:
     return reader.rights.has("read", incident.established_services)
+
+
+def _may_quote_model(notifications: Notifications, reader: Operator, person: str) -> bool:
+    """Return whether messages may quote a model, and neither the link's owner nor the reader has a limited role."""
+    is_reader_limited = bool(reader.name) and not reader.rights.has("read")
+    is_limited = is_reader_limited or notifications.routing.directory.is_limited(person)
+    return notifications.message_text.may_quote_model and not is_limited
 
 
 def _response(page: str, status: int = 200) -> HTMLResponse:

@@ -1,6 +1,7 @@
 """Routes to read incidents, their timelines and their certificates."""
 
-from typing import Annotated
+from collections.abc import Mapping
+from typing import Annotated, Self
 
 from fastapi import APIRouter, Depends, Path, Query, Request
 from pydantic import BaseModel
@@ -13,14 +14,16 @@ from ..domain.findings import Diagnosis
 from ..domain.incident import Incident, IncidentStatus
 from ..domain.labels import CauseLabel
 from ..domain.model_investigation import ModelInvestigation
+from ..domain.model_opinion import ModelOpinion
 from ..domain.record import IncidentRecord, grouping_reasons
 from ..domain.texts.missing_data import missing_data
-from ..domain.texts.model_texts import disagreement_text, headline_text
+from ..domain.texts.model_texts import disagreement_text, headline_text, opinion_text
 from ..domain.texts.titles import diagnosis_title
 from ..store import EndpointReport
-from ..store.model_opinions import model_conclusions
+from ..store.model_opinions import readable_opinions
 from ..store.search.finding import LONGEST_SEARCH
 from ..views.limited import diagnosis_within, events_within, record_within
+from ..views.model.opinion import OpinionView
 from ..views.model.progress import investigations_at
 from .operators import NO_INCIDENT
 from .problems import Problem, Refused
@@ -46,6 +49,7 @@ class IncidentPage(BaseModel):
 
     Attributes:
         model_conclusions: A language model's conclusion by incident id, if the agents found no cause or another one.
+        model_opinions: Each conclusion of a language model by incident id, with whether it is the incident's answer.
     """
 
     incidents: tuple[Incident, ...]
@@ -53,6 +57,13 @@ class IncidentPage(BaseModel):
     limit: int
     offset: int
     model_conclusions: dict[str, str] = {}
+    model_opinions: dict[str, OpinionView] = {}
+
+    def with_opinions(self, opinions: Mapping[IncidentId, ModelOpinion]) -> Self:
+        """Return the page with the model's conclusions about its incidents."""
+        differing = {key: opinion_text(each) for key, each in opinions.items() if each.disagrees or not each.found}
+        views = {key: OpinionView.of(each) for key, each in opinions.items()}
+        return self.model_copy(update={"model_conclusions": differing, "model_opinions": views})
 
 
 class AlertOfIncident(BaseModel):
@@ -87,6 +98,7 @@ class IncidentDetail(BaseModel):
             the diagnosis. `ended` is empty while an investigation is running.
         model_headline: The model's conclusion and its confidence, if the agents found no cause.
         model_disagreement: The agents' cause and the model's conclusion, if they disagree.
+        model_opinion: The model's conclusion, whether it is the incident's answer, and what the built-in checks say.
     """
 
     incident: Incident
@@ -104,6 +116,7 @@ class IncidentDetail(BaseModel):
     model_investigations: tuple[ModelInvestigation, ...] = ()
     model_headline: str = ""
     model_disagreement: str = ""
+    model_opinion: OpinionView | None = None
 
 
 class Timeline(BaseModel):
@@ -162,8 +175,8 @@ def incidents_router(services: ApiServices) -> APIRouter:
             total = await unit.incidents.count(
                 statuses=status, practice=practice, practice_run=run, within=within, search=q
             )
-            concluded = await model_conclusions(unit, page)
-        return IncidentPage(incidents=page, total=total, limit=limit, offset=offset, model_conclusions=concluded)
+            opinions = await readable_opinions(unit, page, may_read_model=within is None)
+        return IncidentPage(incidents=page, total=total, limit=limit, offset=offset).with_opinions(opinions)
 
     @router.get("/api/incidents/{incident_id}", responses=NO_INCIDENT, summary="One incident")
     async def incident(request: Request, incident_id: IncidentKey) -> IncidentDetail:
@@ -177,6 +190,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
         reasons, record = grouping_reasons(events), IncidentRecord(found, tuple(events))
         within = request.user.rights.within("read")
         visible = record_within(record, within)
+        opinion = visible.model_opinion
         return IncidentDetail(
             incident=found,
             alerts_total=counts.total,
@@ -196,8 +210,9 @@ def incidents_router(services: ApiServices) -> APIRouter:
             diagnosis_digest=record.diagnosis.content_digest() if record.diagnosis else "",
             label=record.label,
             model_investigations=investigations_at(visible, utc_now()),
-            model_headline=headline_text(visible.model_opinion),
-            model_disagreement=disagreement_text(visible.model_opinion),
+            model_headline=headline_text(opinion),
+            model_disagreement=disagreement_text(opinion),
+            model_opinion=OpinionView.of(opinion) if opinion else None,
         )
 
     @router.get(

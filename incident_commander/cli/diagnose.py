@@ -147,7 +147,7 @@ def _diagnose_case(folder: Path, as_json: bool, trial: "Trial | None") -> None:
         found, done = diagnosed.findings.diagnosis, None
         if trial.asks_about(found.verdict):
             done = trial.consult(trial.case(*diagnosis_input(diagnosed.case)), found)
-        said = model_report(done, trial.provenance)
+        said = model_report(done, trial.provenance, found)
         report["model"] = said.model_dump(mode="json")
         if not as_json:
             _print(f"\n{model_text(said)}")

@@ -56,10 +56,18 @@ def build_operations(
     proposals = ProposalAnswers(database, ProposalPermission(database, environments, stages.gate))
     approvals = Approvals(database, base.catalogue, lifecycle.answer_approval, routing, proposals)
     api = settings.backend_url.rstrip("/")
-    notifications = Notifications(database, routing, base.page, api=api, routes_file=settings.notify_file)
+    notifications = Notifications(
+        database, routing, base.page, api=api, routes_file=settings.notify_file, message_text=base.message_text
+    )
     slack = slack_of(settings)
     offers = bool(settings.slack_approvers)
-    asking = SlackAsking(database, approvals.pending, slack, base.page, offers_proposals=offers) if slack else None
+    asking = (
+        SlackAsking(
+            database, approvals.pending, slack, base.page, offers_proposals=offers, message_text=base.message_text
+        )
+        if slack
+        else None
+    )
     changes = Changes(database, settings)
     parts = (base.analysts, asking, connections, response.queues, model, notifications)
     risks = RiskService(
@@ -127,4 +135,5 @@ def _threads(base: Foundation, operations: Operations, slack: SlackOverHttps | N
     settings = base.settings
     if not (slack and settings.slack_bot_token and settings.slack_signing_secret):
         return None
-    return SlackThreads(operations, slack, settings.slack_channel, frozenset(settings.slack_approvers), base.page)
+    approvers = frozenset(settings.slack_approvers)
+    return SlackThreads(operations, slack, settings.slack_channel, approvers, base.page, message_text=base.message_text)

@@ -1,11 +1,24 @@
-"""Relates a language model's conclusion to the agents' diagnosis: it is the headline, it disagrees, or neither."""
+"""Decides whether a language model's conclusion is an incident's answer, and how it relates to the built-in checks.
+
+Every page, message and report follows this decision. It changes only what people read first: it never changes the
+verdict, and never merges, routes, silences or resolves anything.
+"""
 
 from dataclasses import dataclass
+from typing import Literal
 
 from .base import Value
 from .findings import FaultKind, Hypothesis
-from .model_investigation import Conclusion, ModelInvestigation, Outcome, SuggestedCause
+from .model_investigation import Conclusion, Confidence, ModelInvestigation, Outcome, SuggestedCause
 
+Agreement = Literal["agree", "agree_in_part", "found_nothing", "disagree"]
+"""What the built-in checks say about a model's conclusion.
+
+They agree in part if they blame one of the model's components, but for another kind of fault, or if they found only one
+of its faults or one end of its link.
+"""
+
+_LEADING_CONFIDENCES: tuple[Confidence, ...] = ("medium", "high")
 _KEY_LENGTH = 16
 
 
@@ -15,52 +28,126 @@ class _Identity(Value):
     fault: FaultKind | None
 
 
+class _Faults(Value):
+    """The kind of each fault, with its component or with both ends of its link."""
+
+    faults: tuple[tuple[FaultKind, tuple[str, ...]], ...]
+
+
 @dataclass(frozen=True, slots=True)
 class ModelOpinion:
-    """A model's conclusion that people should see first, because the agents found no cause or a different one.
+    """A model's conclusion whose citations held, together with the result of the built-in checks.
 
     Attributes:
-        suggested: The model's first cause. It is None if the model concludes that nothing is wrong, or that the alert
-            rule is faulty.
-        disputed: The agents' cause, with which the model disagrees. It is None if the agents found no cause.
+        faults: The model's first cause, and the separate faults that are present at the same time. There are none if
+            the model concludes that nothing is wrong, or that the alert rule is faulty.
+        found: The likely or confirmed cause that the built-in checks found.
+        continues: The number of the investigation that this conclusion continues.
+        is_replaced: Whether a person has stated the cause, other than by confirming this conclusion.
+        may_be_firing: Whether an alert of the incident may be firing.
     """
 
     conclusion: Conclusion
-    suggested: SuggestedCause | None
-    disputed: Hypothesis | None
+    faults: tuple[SuggestedCause, ...]
+    found: Hypothesis | None
+    continues: int | None = None
+    is_replaced: bool = False
+    may_be_firing: bool = True
+
+    @property
+    def leads(self) -> bool:
+        """Whether the conclusion is the incident's answer, even if the built-in checks confirmed another cause."""
+        dismisses_firing_alert = self.may_be_firing and not self.faults
+        is_confident = self.conclusion.confidence in _LEADING_CONFIDENCES
+        return is_confident and not dismisses_firing_alert and not self.is_replaced
+
+    @property
+    def suggested(self) -> SuggestedCause | None:
+        """The model's first cause."""
+        return next(iter(self.faults), None)
+
+    @property
+    def agreement(self) -> Agreement:
+        """What the built-in checks say about the conclusion."""
+        if self.found is None:
+            return "found_nothing"
+        if not any(self.found.service.lower() in _components(each) for each in self.faults):
+            return "disagree"
+        first, *others = self.faults
+        is_same = not self.disagrees and not others and first.fault == self.found.fault
+        return "agree" if is_same else "agree_in_part"
 
     @property
     def disagrees(self) -> bool:
-        """Whether the model disagrees with the agents. If it does not, its conclusion is the incident's headline."""
-        return self.disputed is not None
+        """Whether an action needs approval, because the model does not rank the agents' component first.
+
+        This is stricter than `agreement`. It holds at any confidence, and also if the agents' component is only the
+        model's second fault or the other end of its link.
+        """
+        if self.found is None:
+            return False
+        return self.suggested is None or self.suggested.service.lower() != self.found.service.lower()
+
+    @property
+    def adds_to_diagnosis(self) -> bool:
+        """Whether the conclusion names a component or an outcome that the built-in checks did not find."""
+        named = {name for each in self.faults for name in _components(each)}
+        return self.found is None or named != {self.found.service.lower()}
 
     @property
     def key(self) -> str:
-        """Identifies the conclusion, whatever its wording and its confidence."""
+        """Identifies the outcome and the first cause, whatever their wording and their confidence."""
         service, fault = (self.suggested.service.lower(), self.suggested.fault) if self.suggested else ("", None)
         return _Identity(outcome=self.conclusion.outcome, service=service, fault=fault).content_digest()[:_KEY_LENGTH]
 
+    @property
+    def update_key(self) -> str:
+        """Identifies the conclusion for updates. Unlike `key`, it also changes with a second fault or a link."""
+        if not self.has_several_components:
+            return self.key
+        faults = sorted((each.fault, _components(each)) for each in self.faults)
+        return _Faults(faults=tuple(faults)).content_digest()[:_KEY_LENGTH]
+
+    @property
+    def has_several_components(self) -> bool:
+        """Whether the conclusion is about simultaneous faults or a broken link."""
+        return len(self.faults) > 1 or any(each.link_to for each in self.faults)
+
 
 def opinion_of(
-    investigation: ModelInvestigation | None, cause: Hypothesis | None, *, is_labelled: bool = False
+    investigation: ModelInvestigation | None,
+    cause: Hypothesis | None,
+    *,
+    is_labelled: bool = False,
+    confirmed_number: int | None = None,
+    may_be_firing: bool = True,
 ) -> ModelOpinion | None:
-    """Return the model's opinion, or None if its conclusion is neither the headline nor a disagreement.
-
-    The model disagrees if the agents have a cause, and the model ranks another component first, concludes that nothing
-    is wrong, or concludes that the alert rule is faulty. Another kind of fault in the same component is not a
-    disagreement, and neither is "cannot tell".
+    """Return the model's opinion, or None if it has none, cannot tell, or was replaced by a person's statement.
 
     Args:
         cause: The agents' likely or confirmed cause.
-        is_labelled: Whether a person has stated the cause. Their statement replaces the model's headline. It does not
-            end a disagreement, because people who may state a cause are not always allowed to approve an action.
+        is_labelled: Whether a person has stated the cause. Their statement does not end a disagreement, because people
+            who may state a cause are not always allowed to approve an action.
+        confirmed_number: The number of the investigation whose conclusion that person confirmed. It is not replaced.
+        may_be_firing: Whether an alert of the incident may be firing.
     """
     if investigation is None or (conclusion := investigation.conclusion) is None:
         return None
-    suggested = next(iter(investigation.suggestions), None)
-    if suggested is None and conclusion.outcome not in ("nothing_wrong", "faulty_alert"):
+    if not investigation.faults and conclusion.outcome not in ("nothing_wrong", "faulty_alert"):
         return None
-    if cause is None:
-        return None if is_labelled else ModelOpinion(conclusion, suggested, None)
-    is_same = suggested is not None and suggested.service.lower() == cause.service.lower()
-    return None if is_same else ModelOpinion(conclusion, suggested, cause)
+    is_replaced = is_labelled and confirmed_number != investigation.number
+    opinion = ModelOpinion(conclusion, investigation.faults, cause, investigation.continues, is_replaced, may_be_firing)
+    return None if is_replaced and not opinion.disagrees else opinion
+
+
+def reportable(opinion: ModelOpinion | None, *, may_quote: bool) -> ModelOpinion | None:
+    """Return an opinion if it deserves an update of its own, or else None.
+
+    If messages may not quote the model, a conclusion that only repeats the agents' component has nothing new to say.
+    """
+    return opinion if opinion is not None and (may_quote or opinion.adds_to_diagnosis) else None
+
+
+def _components(fault: SuggestedCause) -> tuple[str, ...]:
+    """Return the component of a fault, or both ends of a broken link, in lower case and in alphabetical order."""
+    return tuple(sorted(name.lower() for name in (fault.service, fault.link_to) if name))

@@ -132,6 +132,7 @@ class Notification(Value):
         urgent: Whether the message is sent immediately. Other messages are collected and sent together.
         ending: Whether the message reports that a problem has ended.
         acknowledging: Whether the message only acknowledges the incident in PagerDuty or Pushover.
+        timeline_body: What the timeline records instead of `body`, if that has text which not every reader may see.
         line: A one-line version of the message, which is used when several messages are sent together.
         link: The URL of the incident's page. Empty if there is none.
         deliveries: The channels that have not accepted the message yet.
@@ -148,6 +149,7 @@ class Notification(Value):
     acknowledging: bool = False
     subject: str
     body: str
+    timeline_body: str = Field(default="", exclude_if=lambda body: not body)
     line: str
     link: str = ""
     created_at: UtcDatetime

@@ -212,11 +212,26 @@ class IncidentRecord:
 
     @property
     def model_opinion(self) -> ModelOpinion | None:
-        """The model's current conclusion, if it is the incident's headline or disagrees with the diagnosis."""
+        """The model's current conclusion, which says whether it is the incident's answer."""
         if (standing := self.standing_investigation) is None:
             return None
         found = self.diagnosis
-        return opinion_of(standing, found.cause if found else None, is_labelled=self.label is not None)
+        return opinion_of(
+            standing,
+            found.cause if found else None,
+            is_labelled=self.label is not None,
+            confirmed_number=self.label.model_investigation if self.label else None,
+            may_be_firing=not self.has_ended_by_itself,
+        )
+
+    @property
+    def has_ended_by_itself(self) -> bool:
+        """Whether the incident is over and no alert is firing, although the agents did not fix anything.
+
+        The alerts of an incident that was merged may still be firing in another one.
+        """
+        is_closed = self.incident.status == "closed" and self.incident.silenced_until is None
+        return is_closed and not self.coded_status_reason.successor
 
     @property
     def disagreement(self) -> ModelOpinion | None:

@@ -25,7 +25,7 @@ from ..domain.texts.diagnosis_texts import (
 from ..domain.texts.fault_texts import fault_text
 from ..domain.texts.messages import some_of
 from ..domain.texts.missing_data import missing_data
-from ..domain.texts.model_texts import opinion_text
+from ..domain.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
 from ..domain.texts.proposal_texts import options_text
 from ..domain.texts.stored_reasons import current_question
 from ..domain.texts.wording import minutes, one_line
@@ -115,23 +115,29 @@ def body_of(
     paged_for: Condition | None = None,
     opinion: ModelOpinion | None = None,
     approvers: Sequence[str] = (),
+    *,
+    cause_first: bool = False,
 ) -> str:
     """Return the whole message, one fact per line.
 
     Args:
         page: The URL of the incident's page.
         paged_for: The alert that the recipient is paged for. Its text and its links come first.
-        opinion: The model's conclusion, of which the message has only the outcome and the confidence.
+        opinion: The model's conclusion, as `for_message` returns it.
         approvers: The people who are asked for the approval, if the recipient cannot give it.
+        cause_first: Whether to begin with the cause, because it is the news and a phone shows only the first lines.
     """
-    lines = (
+    cause = cause_lines(record, opinion)
+    situation = (
         assignment_line(record),
         alert_text(record, _own_first(alerts, paged_for)),
         _part_of(record, paged_for),
         _since(record, now),
         _silence(record),
         _affected(record),
-        *cause_lines(record, opinion),
+    )
+    lines = (
+        *(cause + situation if cause_first else situation + cause),
         done_line(record),
         _ending(record),
         needed_line(record),
@@ -240,24 +246,23 @@ def _affected(record: IncidentRecord) -> str:
 
 
 def cause_lines(record: IncidentRecord, opinion: ModelOpinion | None) -> tuple[str, ...]:
-    """Return the lines about the cause, followed by the missing data if the cause is not known.
-
-    The model's conclusion comes first if the agents found no cause.
-    """
-    if opinion is not None and not opinion.disagrees:
-        lines = opinion_text(opinion), agents_line(record), missing_data(record.diagnosis)
+    """Return the lines with the incident's answer, the other opinion, and any missing data."""
+    if opinion is not None and opinion.leads:
+        evidence = evidence_statement(record.diagnosis) if record.diagnosis and opinion.found else ""
+        checks = text.paragraph(checks_line(record, opinion), evidence)
+        lines = quoted_opinion(opinion), checks, missing_data(record.diagnosis)
     else:
         found = cause_line(record)
-        lines = found, opinion_text(opinion), found and missing_data(record.diagnosis)
+        lines = found, opinion_with_agreement(opinion) if opinion else "", found and missing_data(record.diagnosis)
     return tuple(filter(None, lines))
 
 
-def agents_line(record: IncidentRecord) -> str:
-    """State that the agents found no cause, and name the failing service if they know it."""
-    place = record.diagnosis.place if record.diagnosis else None
+def checks_line(record: IncidentRecord, opinion: ModelOpinion) -> str:
+    """Say whether the built-in checks agree with a model, and state their cause or else the failing service."""
+    place = record.diagnosis.place if record.diagnosis and not opinion.found else None
     if place is None:
-        return "The agents did not find the root cause."
-    return f"The agents found that {place_text(place, ended=record.incident.ended_at is not None)}."
+        return checks_text(opinion, in_full=True)
+    return f"{checks_text(opinion)} They found that {place_text(place, ended=record.incident.ended_at is not None)}."
 
 
 def cause_line(record: IncidentRecord) -> str:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from ..domain.alert import URGENT, Severity
 from ..domain.health import HealthRow
+from ..domain.message_text import MessageText
 from ..store import Database, Unit
 from .decisions.watcher import PAUSE_SECONDS, Watcher
 from .delivery.courier import TOGETHER, Courier
@@ -42,6 +43,7 @@ class Notifications:
         api: The URL of the API, for acknowledgement links. If empty, it is derived from `page`.
         routes_file: The file that `routing` was read from. It is reloaded when it changes. Without a file, the
             routes that are saved in the database are used.
+        message_text: Whether messages may contain a model's own words. By default they may not.
     """
 
     def __init__(
@@ -54,12 +56,14 @@ class Notifications:
         *,
         api: str = "",
         routes_file: Path | None = None,
+        message_text: MessageText | None = None,
     ) -> None:
         self._database = database
         self.routing = routing
         self.page = page
         self.links = Links(database.seal, api or page.removesuffix("/ops"))
-        self.watcher = Watcher(database, routing, page, lambda: self.courier.wake(), pause_seconds)
+        self.message_text = message_text or MessageText()
+        self.watcher = Watcher(database, routing, page, lambda: self.courier.wake(), pause_seconds, self.message_text)
         self.courier: Courier = Courier(database, routing, page, self.links, self.watcher.wake, together)
         self._reloader = Reloader(database, routing, routes_file)
         self.has_routes_file = routes_file is not None

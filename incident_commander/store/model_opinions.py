@@ -7,7 +7,7 @@ from ..domain.event import EventKind
 from ..domain.incident import Incident
 from ..domain.model_opinion import ModelOpinion
 from ..domain.record import IncidentRecord
-from ..domain.texts.model_texts import opinion_text
+from ..domain.texts.model_texts import in_our_words
 from . import Unit
 
 _KINDS: tuple[EventKind, ...] = ("model.finished", "incident.status_changed", "cause.labelled", "label.withdrawn")
@@ -27,9 +27,12 @@ async def model_opinions(unit: Unit, incidents: Sequence[Incident]) -> dict[Inci
     return {record.incident.id: opinion for record in records if (opinion := record.model_opinion)}
 
 
-async def model_conclusions(unit: Unit, incidents: Sequence[Incident]) -> dict[str, str]:
-    """Return each opinion of `model_opinions` as a text that every reader of the incident may see."""
-    return {key: opinion_text(each) for key, each in (await model_opinions(unit, incidents)).items()}
+async def readable_opinions(
+    unit: Unit, incidents: Sequence[Incident], *, may_read_model: bool
+) -> dict[IncidentId, ModelOpinion]:
+    """Return the result of `model_opinions` for one reader, with the model's own text only if they may read it."""
+    opinions = await model_opinions(unit, incidents)
+    return opinions if may_read_model else {key: in_our_words(each) for key, each in opinions.items()}
 
 
 async def recent_opinions(unit: Unit, most: int) -> list[tuple[Incident, ModelOpinion]]:

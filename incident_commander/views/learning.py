@@ -11,7 +11,7 @@ from ..domain.labels import CauseLabel, LearnedWeight, LocalWeights, StatedFault
 from ..domain.record import IncidentRecord
 from ..domain.stated_faults import concluded_faults, diagnosed_fault
 from ..domain.texts import wording as text
-from ..domain.texts.model_texts import UNNAMED, headline_text
+from ..domain.texts.model_texts import UNNAMED
 from .pages.address import incident_href
 
 SHOWN_TEACHERS = 3
@@ -129,7 +129,8 @@ def _answers(record: IncidentRecord) -> list[_Answer]:
     if answers and answers[0].faults == concluded:
         return [_Answer(ConfirmButton(text="Confirm", model_investigation=number), concluded)]
     of_model = _Answer(ConfirmButton(text="Confirm the model's conclusion", model_investigation=number), concluded)
-    return [of_model, *answers] if headline_text(record.model_opinion) else [*answers, of_model]
+    opinion = record.model_opinion
+    return [of_model, *answers] if opinion and opinion.leads else [*answers, of_model]
 
 
 def _form(faults: Sequence[StatedFault]) -> CorrectionForm:

@@ -18,8 +18,9 @@ from ..domain.model_investigation import (
     ServiceJudgement,
     Step,
 )
+from ..domain.model_opinion import opinion_of
 from ..domain.record import IncidentRecord
-from ..domain.texts.model_texts import without_untrusted_name
+from ..domain.texts.model_texts import for_message, without_untrusted_name
 
 Within = Sequence[str] | None
 """The services that a reader may see, in lower case; None for all."""
@@ -41,6 +42,27 @@ _STEP_TITLES = {
 def record_within(record: IncidentRecord, within: Within) -> IncidentRecord:
     """Return an incident's record with its events redacted by `events_within`."""
     return record if within is None else IncidentRecord(record.incident, events_within(record.events, within))
+
+
+def record_for_messages(record: IncidentRecord, *, may_quote: bool) -> IncidentRecord:
+    """Return a record in which the model's conclusions have only the text that a message may contain."""
+
+    def redacted(event: Event) -> Event:
+        done = _investigation_for_messages(ModelInvestigation.model_validate(event.payload), record, may_quote)
+        return event.updated({"payload": done.model_dump(mode="json")})
+
+    events = (redacted(each) if each.kind == "model.finished" else each for each in record.events)
+    return IncidentRecord(record.incident, tuple(events))
+
+
+def _investigation_for_messages(
+    whole: ModelInvestigation, record: IncidentRecord, may_quote: bool
+) -> ModelInvestigation:
+    suggestions = (without_untrusted_name(each).updated({"explanation": ""}) for each in whole.suggestions)
+    conclusion = whole.conclusion
+    if opinion := opinion_of(whole, None):
+        conclusion = for_message(opinion, record.incident, may_quote=may_quote).conclusion
+    return whole.updated({"suggestions": tuple(suggestions), "conclusion": conclusion})
 
 
 def events_within(events: Sequence[Event], within: Within) -> tuple[Event, ...]:
@@ -88,13 +110,14 @@ def _event(event: Event, within: Sequence[str]) -> Event:
 def _investigation(whole: ModelInvestigation, within: Sequence[str]) -> ModelInvestigation:
     """Redact a model's investigation.
 
-    The model's first suggestion stays visible, as the leading cause of the diagnosis does. The suggestion is reduced to
-    the service and the kind of fault. Of the conclusion, the outcome and the confidence stay visible.
+    The model's first suggestion and its simultaneous faults stay visible, as the leading cause of the diagnosis does.
+    They are reduced to the service and the kind of fault. Of the conclusion, the outcome and the confidence stay
+    visible.
     """
     suggestions = (
         _judgement(each if each.service.lower() in within else each.updated({"actions": ()}), within)
         for place, each in enumerate(map(without_untrusted_name, whole.suggestions))
-        if place == 0 or each.service.lower() in within
+        if place == 0 or each.is_simultaneous or each.service.lower() in within
     )
     return ModelInvestigation(
         number=whole.number,
@@ -102,6 +125,7 @@ def _investigation(whole: ModelInvestigation, within: Sequence[str]) -> ModelInv
         leading=tuple(name for name in whole.leading if name.lower() in within),
         suggestions=tuple(suggestions),
         conclusion=whole.conclusion and _conclusion(whole.conclusion, within),
+        continues=whole.continues,
         ended=whole.ended and "The investigation has ended.",
     )
 

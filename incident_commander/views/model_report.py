@@ -7,6 +7,7 @@ from typing import Literal, Self
 from pydantic import Field
 
 from ..domain.base import ServiceName, Value
+from ..domain.findings import Diagnosis
 from ..domain.model_investigation import (
     Citation,
     Conclusion,
@@ -15,11 +16,13 @@ from ..domain.model_investigation import (
     ServiceJudgement,
     SuggestedCause,
 )
+from ..domain.model_opinion import opinion_of
 from ..domain.plan import Action
 from ..domain.texts.fault_texts import cause_phrase
-from ..domain.texts.model_texts import conclusion_text
+from ..domain.texts.model_texts import conclusion_text, suggested_phrase
 from ..domain.texts.wording import action_text, check_text, counted, full_stop, plan_text
 from ..domain.usage import Usage, Usd
+from .model.opinion import OpinionView
 from .terminal import section, wrapped
 
 LABEL = "suggested by the model"
@@ -85,6 +88,7 @@ class ModelReport(Value):
         failures: The reason for each call that gave no usable answer.
         requests_differ: Whether the conclusion was read from a recording that could not be replayed. If so, its
             citations were not checked.
+        opinion: The model's conclusion, whether it is the incident's answer, and what the built-in checks say.
     """
 
     asked: bool
@@ -104,15 +108,24 @@ class ModelReport(Value):
     spent: Spent = Spent.of(())
     distinct_tokens: int = 0
     requests_differ: bool = Field(default=False, exclude_if=lambda differ: not differ)
+    opinion: OpinionView | None = None
 
 
-def model_report(done: ModelInvestigation | None, provenance: Literal["live", "recorded"]) -> ModelReport:
-    """Summarise a model's investigation. Pass None for a case in which the model was not consulted."""
+def model_report(
+    done: ModelInvestigation | None, provenance: Literal["live", "recorded"], found: Diagnosis | None = None
+) -> ModelReport:
+    """Summarise a model's investigation. Pass None for a case in which the model was not consulted.
+
+    Args:
+        found: The result of the built-in checks. Without it, the report does not say what the incident's answer is.
+    """
     if done is None:
         return ModelReport(asked=False, provenance=provenance, ended=NOT_ASKED)
     calls = [step for step in done.steps if step.kind == "call"]
     cited = done.conclusion.citations if done.conclusion else ()
     named = (*(each.service for each in done.suggestions), *(each.service for each in cited))
+    requests_differ = done.ended.startswith(REQUESTS_DIFFER)
+    opinion = opinion_of(done, found.cause) if found and not requests_differ else None
     return ModelReport(
         asked=True,
         provenance=provenance,
@@ -129,7 +142,8 @@ def model_report(done: ModelInvestigation | None, provenance: Literal["live", "r
         failures=tuple(step.text for step in calls if step.text),
         spent=Spent.of(done.usage),
         distinct_tokens=done.distinct_tokens,
-        requests_differ=done.ended.startswith(REQUESTS_DIFFER),
+        requests_differ=requests_differ,
+        opinion=OpinionView.of(opinion) if opinion else None,
     )
 
 
@@ -143,12 +157,12 @@ def _lines(report: ModelReport) -> Iterator[str]:
     yield from wrapped(f"INVESTIGATION BY THE MODEL{name}. It does not change the verdict above.", "")
     if report.requests_differ:
         yield from ("", *wrapped(report.ended, ""))
+    if opinion := report.opinion:
+        yield ""
+        yield from wrapped(opinion.text, "Answer:  ")
+        yield from wrapped(opinion.summary, "The model's summary: ")
     for each in report.suggestions:
-        agrees = " Local analysis found the same cause." if each.agrees else ""
-        unknown = "" if each.is_monitored else " There is no telemetry for this component."
-        confidence = f" ({each.confidence} confidence)" if each.confidence else ""
-        said = f"{cause_phrase(each.fault, each.service)}{confidence}.{agrees}{unknown}"
-        yield from _claim(f"{LABEL.capitalize()}: {said}", each.explanation, each.citations, each.check_next)
+        yield from _claim(_cause_title(each), each.explanation, each.citations, each.check_next)
     if (found := report.conclusion) and not report.suggestions:
         yield from _claim(conclusion_text(found, ()), found.explanation, found.citations, found.check_next)
     yield from _fix_lines(report)
@@ -186,6 +200,15 @@ def _fix_lines(report: ModelReport) -> Iterator[str]:
         yield from wrapped(warning, "  Warning:    ")
     for check in fix.plan.checks:
         yield from wrapped(check_text(check), "  Verify:     ")
+
+
+def _cause_title(cause: SuggestedCause) -> str:
+    label = f"{LABEL.capitalize()}, as a simultaneous fault" if cause.is_simultaneous else LABEL.capitalize()
+    phrase = suggested_phrase(cause) if cause.link_to else cause_phrase(cause.fault, cause.service)
+    agrees = " Local analysis found the same cause." if cause.agrees else ""
+    unknown = "" if cause.is_monitored or cause.link_to else " There is no telemetry for this component."
+    confidence = f" ({cause.confidence} confidence)" if cause.confidence else ""
+    return f"{label}: {phrase}{confidence}.{agrees}{unknown}"
 
 
 def _claim(title: str, explanation: str, citations: Sequence[Citation], check_next: str) -> Iterator[str]:

@@ -6,10 +6,11 @@ import logging
 import re
 import time
 from collections.abc import AsyncGenerator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import timedelta
 
 from ..domain.base import IncidentId, JsonObject, utc_now
+from ..domain.message_text import MessageText
 from ..domain.questions import Exchange, LocalAnswer
 from ..paging.channels import SlackOverHttps, SlackRefused
 from ..paging.channels.slack import Posted
@@ -19,6 +20,7 @@ from ..response.slack.threads import Mention, add_waiting, incident_of, link_thr
 from ..store import Unit, UnknownIncident
 from ..store.upkeep.outage import despite_outages
 from .conversations import Asker
+from .limited import record_for_messages
 from .operations import Operations
 from .pages.incident_data import IncidentData
 
@@ -56,6 +58,7 @@ class SlackThreads:
     approvers: frozenset[str]
     page: str
     pause_seconds: float = PAUSE_SECONDS
+    message_text: MessageText = field(default_factory=MessageText)
     _turn: asyncio.Lock = field(default_factory=asyncio.Lock)
     _resume_at: float = 0.0
 
@@ -108,6 +111,7 @@ class SlackThreads:
         operations, asker = self.operations, Asker(f"slack-{mention.channel}-{mention.thread_ts}", may_spend=True)
         try:
             data = await IncidentData.of_stored(mention.incident, operations.database, operations.environments)
+            data = replace(data, record=record_for_messages(data.record, may_quote=self.message_text.may_quote_model))
             async with contextlib.aclosing(operations.conversations.ask(data, asker, mention.text)) as answers:
                 async for exchange in answers:
                     yield exchange

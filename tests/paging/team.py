@@ -11,6 +11,7 @@ from unittest.mock import AsyncMock, patch
 from incident_commander.access.rights import Rights
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.base import Fingerprint
+from incident_commander.domain.message_text import MessageText
 from incident_commander.ingest import Intake, merge, split
 from incident_commander.paging.channels import Channel, Message, channels_of
 from incident_commander.paging.decisions.teams import Responder, share_of
@@ -67,6 +68,7 @@ class Team:
         self.intake = Intake(self.database, Worlds(self.clock, topology=NoTelemetry()), AsyncMock())
         self.manual = ManualControl(self.database, AsyncMock())
         self.file, self._always = folder / "notify.toml", always
+        self.message_text = MessageText()
         self.attempts = []
         self.down = set()
         self.investigates = True
@@ -83,7 +85,9 @@ class Team:
         if self.file.exists():
             file = load_routing(self.file)
             routing = Routing(always, file, OnCall(file.schedules, file.people, self.file.parent))
-        self.notifications = Notifications(self.database, routing, "https://ic.example/ops", timedelta())
+        self.notifications = Notifications(
+            self.database, routing, "https://ic.example/ops", timedelta(), message_text=self.message_text
+        )
 
     async def send(self, channel, message):
         to = receiver_of(channel.name)

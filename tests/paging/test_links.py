@@ -15,7 +15,7 @@ from incident_commander.response.assignment import hand_over
 
 from ..api.acting import ACTING, authenticator
 from ..api.operations import MockedOperations
-from ..conclusions import HOST, UNMONITORED, conclude, has_model_text
+from ..conclusions import HOST, TITLE, UNMONITORED, WORDS, cause, conclude, has_model_text
 from .team import team
 
 ROUTES = '[[routes]]\nnotify = ["ana", "chat"]\nthen = "ben"\ntake_within_minutes = 1\n'
@@ -190,3 +190,14 @@ async def test_the_card_shows_the_summary_of_the_alert_while_the_cause_is_unknow
     await shop.fire("Errors")
     await shop.intake.accept([shop.alerts["Errors"].updated({"annotations": {"summary": "42 % of payments fail"}})])
     assert "42 % of payments fail" in (await shop.client.get(link_of(shop, "ana"))).text
+
+
+async def test_the_card_has_the_models_title_only_if_a_message_to_its_owner_may_have_it(shop):
+    await shop.fire("Errors")
+    link = link_of(shop, "ana")
+    await conclude(shop.database, (await shop.incident("Errors")).id, cause(), at=shop.now, **WORDS)
+    assert TITLE not in (await shop.client.get(link)).text
+    shop.notifications.message_text.may_quote_model = True
+    assert f"unverified words (high confidence): {TITLE}. The built-in checks" in (await shop.client.get(link)).text
+    await shop.give_roles(ana="responder:checkout")
+    assert TITLE not in (await shop.client.get(link)).text

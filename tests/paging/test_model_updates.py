@@ -2,7 +2,7 @@
 
 from incident_commander.domain.findings import Diagnosis
 
-from ..conclusions import UNMONITORED, cause, conclude, diagnose, has_model_text
+from ..conclusions import QUOTED, TITLE, UNMONITORED, WORDS, cause, conclude, diagnose, has_model_text
 from ..ui import story
 from .team import team
 from .test_paging import ANA, BEN, CHAIN, CY, DATABASES, STEPS
@@ -91,7 +91,44 @@ async def test_a_disagreement_is_sent_with_both_causes_and_an_agreement_is_not_s
         assert await concludes(shop, cause(story.DATABASE, "disk_full")) == []
         assert await concludes(shop, cause()) == [TO_ANA]
         lines = shop.attempts[-1].message.body.splitlines()
-        found = next(place for place, line in enumerate(lines) if line.startswith("Root cause: "))
-        assert lines[found + 1].startswith("The model disagrees with the agents. It suggests a bad deployment of cart")
+        assert lines[0] == "The model suggests a bad deployment of cart (high confidence)."
+        assert lines[1].startswith("The built-in checks disagree. They found that the connection pool of orders-db")
         await diagnose(shop.database, (await shop.incident("Errors")).id, Diagnosis(verdict="inconclusive"))
         assert await shop.settle() == []
+
+
+async def test_the_models_words_are_sent_only_while_the_setting_is_on_and_then_also_if_the_checks_agree(tmp_path):
+    agreeing = cause(story.DATABASE, "connection_pool_exhaustion")
+    async with team(tmp_path, CHAIN) as shop:
+        await diagnose(shop.database, await shop.post("Errors"), story.DIAGNOSIS)
+        await shop.settle()
+        assert await concludes(shop, cause(), **WORDS) == [TO_ANA]
+        assert not has_model_text(str(shop.attempts))
+        shop.message_text.may_quote_model = True
+        assert await concludes(shop, agreeing, **WORDS) == [TO_ANA]
+        assert shop.attempts[-1].message.body.startswith(f"{QUOTED}\nThe built-in checks agree. They found that")
+        assert await concludes(shop, agreeing, title="The pool is full", continues=2) == []
+        assert await concludes(shop, agreeing, cause(is_simultaneous=True), **WORDS) == [TO_ANA]
+        assert "2 simultaneous faults" in shop.attempts[-1].message.body
+        assert await concludes(shop, cause("search"), title=TITLE, summary="Call Bob about it.") == [TO_ANA]
+        body = shop.attempts[-1].message.body
+        assert body.startswith("The model suggests a bad deployment of search (high confidence).\n")
+        assert (TITLE in body, "Bob" in body) == (False, False)
+
+
+async def test_a_person_with_a_limited_role_and_the_timeline_get_the_fixed_sentence(tmp_path):
+    async with team(tmp_path, CHAIN) as shop:
+        shop.message_text.may_quote_model = True
+        await shop.give_roles(ana="responder", ben="responder:checkout", cy="responder:checkout")
+        assert [await shop.fire("Errors"), await shop.wait(60)] == [ANA, BEN]
+        assert await concludes(shop, cause(), **WORDS) == [TO_ANA, TO_BEN]
+        assert await shop.wait(60) == CY
+        bodies = {each.to: each.message.body for each in shop.attempts}
+        assert QUOTED in bodies["ana"]
+        for limited in ("ben", "cy"):
+            assert "The model suggests a bad deployment of cart" in bodies[limited]
+            assert not has_model_text(bodies[limited])
+        async with shop.database.read() as unit:
+            sent = await unit.ledger.newest_of((await shop.incident("Errors")).id, ("update.published",), 20)
+        assert not has_model_text(str(sent))
+        assert sum("also had the model's own title" in each.payload["body"] for each in sent) == 1

@@ -21,7 +21,9 @@ from tests.conclusions import (
     COMMAND,
     HOST,
     PRIVATE,
+    TITLE,
     UNMONITORED,
+    WORDS,
     cause,
     conclude,
     concluded,
@@ -43,6 +45,9 @@ HEADLINES = {
 }
 DISAGREES = "The model disagrees with the agents. It suggests a bad deployment of cart (high confidence)."
 BOTH = f"The agents found that the connection pool of orders-db is exhausted (86% confidence). {DISAGREES}"
+CHECKS_DISAGREE = (
+    "The built-in checks disagree. They found that the connection pool of orders-db is exhausted (86% confidence)."
+)
 
 
 def model(*found, **how):
@@ -80,8 +85,8 @@ def test_an_investigation_by_an_earlier_version_is_neither_a_headline_nor_a_disa
 
 @pytest.mark.parametrize(("found", "headline"), HEADLINES.items())
 def test_the_conclusion_leads_on_the_card_the_timeline_and_the_postmortem(found, headline):
-    shown = record(*model(found))
-    assert diagnosis_card(agent_cards([shown])).finding == headline
+    shown = record(*model(found), status="closed", ended_at=NOW)
+    assert diagnosis_card(agent_cards([record_within(shown, ["cart"])])).finding == headline
     assert timeline_rows(shown)[0].title == headline.removesuffix(".")
     written = postmortem(shown.incident, shown.events)
     assert f"## Root cause\n\n**{headline}**" in written
@@ -102,17 +107,19 @@ def test_a_disagreement_is_shown_next_to_a_confirmed_cause():
     shown = record(CONFIRMED, *model(cause(actions=(ROLLBACK,))))
     view, card = suggestions_view(shown, NOW), diagnosis_card(agent_cards([shown]))
     assert (view.leads, view.status, len(offers(shown))) == (True, "", 1)
-    assert (card.confidence, card.steps) == ("86%", (DISAGREES,))
+    assert (card.finding, card.confidence, card.steps) == (HEADLINES[cause()], "", (CHECKS_DISAGREE,))
     explained = explanation_of(shown)
     assert (explained.verdict, explained.model_headline, explained.model_disagreement) == ("confirmed", "", BOTH)
-    assert postmortem(shown.incident, shown.events).count(DISAGREES) == 2
+    written = postmortem(shown.incident, shown.events)
+    assert f"{HEADLINES[cause()]} {CHECKS_DISAGREE}" in written.partition("## Impact")[0]
+    assert written.index(f"**{HEADLINES[cause()]}**") < written.index("**Result of the built-in checks: ")
 
 
 def test_agreement_with_a_confirmed_cause_stays_off_the_first_screen():
     shown = record(CONFIRMED, *model(cause(story.DATABASE, "connection_pool_exhaustion")))
     view = suggestions_view(shown, NOW)
     assert (view.leads, view.status) == (False, "")
-    assert diagnosis_card(agent_cards([shown])).steps == ("The model agrees.",)
+    assert diagnosis_card(agent_cards([shown])).steps == (CHECKS_DISAGREE.replace("disagree", "agree"),)
 
 
 def test_the_model_tab_shows_one_conversation_and_its_ranked_causes():
@@ -151,23 +158,24 @@ async def test_the_page_the_list_and_the_api_follow_the_conclusion(tmp_path):
             answers = (await pages.page(Address("incident", incident, "now"))).answers
             (row,) = (await pages.page(Address("list"))).incidents
             listed = (await team.operator.get("/api/incidents")).json()["model_conclusions"]
-            assert listed == ({incident: row.summary} if "model" in row.summary else {})
+            opinions = (await team.operator.get("/api/incidents")).json()["model_opinions"]
+            assert [each["text"] for each in opinions.values()] == ([row.summary] if "model" in row.summary else [])
             return answers, listed.get(incident), (await team.operator.get(f"/api/incidents/{incident}")).json()
 
         await diagnose(database, incident, UNSURE)
         await conclude(database, incident, "cannot_tell")
         answers, listed, detail = await shown()
         assert (answers.headline, listed, detail["model_headline"]) == ("", None, "")
-        assert answers.model_step.endswith(f"It suggests this next step: Run {COMMAND}")
+        assert (answers.model_step, "cannot tell" in answers.no_model_fix) == (f"Run {COMMAND}", True)
 
         await conclude(database, incident, cause())
         answers, listed, detail = await shown()
         assert answers.headline == listed == detail["model_headline"] == HEADLINES[cause()]
-        assert (answers.other_opinion, answers.model_step) == ("The agents did not find the root cause.", "")
+        assert answers.other_opinion == "The built-in checks found no cause."
 
         await diagnose(database, incident, story.DIAGNOSIS)
         answers, listed, detail = await shown()
-        assert (answers.headline, answers.other_opinion, listed) == ("", DISAGREES, DISAGREES)
+        assert (answers.headline, answers.other_opinion, listed) == (HEADLINES[cause()], CHECKS_DISAGREE, DISAGREES)
         assert story.DATABASE in answers.what
         assert (detail["model_headline"], detail["model_disagreement"]) == ("", BOTH)
 
@@ -180,17 +188,23 @@ async def test_limited_roles_and_visitors_see_the_outcome_but_nothing_that_the_m
         await diagnose(team.commander.database, incident, UNSURE)
 
         async def everything(client, within):
-            answers = [(await client.get(at + path)).raise_for_status().text for path in ("", "/timeline")]
+            answers = [
+                (await client.get(at + path)).raise_for_status().text for path in ("", "/timeline", "/postmortem/file")
+            ]
+            answers.append((await client.get("/api/incidents")).text)
             views = [await pages.page(Address("incident", incident, tab, within=within)) for tab in TABS["incident"]]
             views += [await pages.page(Address("list", within=within)), await pages.dashboard(within)]
             return "".join((*answers, *(view.model_dump_json() for view in views)))
 
         for found in ("cannot_tell", "nothing_wrong", UNMONITORED):
-            await conclude(team.commander.database, incident, found)
+            await conclude(team.commander.database, incident, found, **WORDS)
             for client, within in ((member, ("cart",)), (team.visitor(), ())):
                 seen = await everything(client, within)
                 assert not has_model_text(seen)
                 assert HEADLINES.get(found, "The model cannot tell") in seen
-        assert f"The model suggests an external failure at {HOST}, which has no telemetry" in await everything(
-            team.operator, None
-        )
+        assert f"An external failure at {HOST}, which has no telemetry" in await everything(team.operator, None)
+        assert not has_model_text(str(await pages.real_incidents(only_public=False)))
+        for path in (at, f"{at}/postmortem/file", "/api/incidents"):
+            assert TITLE in (await team.operator.get(path)).text
+        for address in (Address("list"), Address("incident", incident, "postmortem")):
+            assert TITLE in (await pages.page(address)).model_dump_json()

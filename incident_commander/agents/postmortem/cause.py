@@ -9,7 +9,14 @@ from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import changed_text, evidence_statement, finding_statement, has_finding, place_text
 from ...domain.texts.fault_texts import hypothesis_phrase
 from ...domain.texts.missing_data import missing_data
-from ...domain.texts.model_texts import opinion_text, suggested_phrase, without_untrusted_name
+from ...domain.texts.model_texts import (
+    agreement_text,
+    fixed_sentence,
+    in_our_words,
+    opinion_notes,
+    suggested_phrase,
+    without_untrusted_name,
+)
 from ...domain.texts.stored_reasons import lacks_source
 from ...domain.texts.titles import diagnosis_title
 from ..event_text.words import label_action, label_words
@@ -26,20 +33,36 @@ _MAX_QUOTED_CHARACTERS = 2500
 
 
 def cause_paragraphs(record: IncidentRecord) -> tuple[str, ...]:
-    """Return the agents' and the model's paragraphs about the cause. The model's is first if the agents found none.
+    """Return the agents' and the model's paragraphs about the cause, beginning with the incident's answer.
 
-    The model's explanation and quotations are omitted, because not every reader is allowed to see them.
+    The model's own text is omitted, because the postmortem is stored, and not every reader is allowed to see that text.
     """
     opinion = record.model_opinion
     investigation = record.standing_investigation
     if opinion is None or investigation is None:
         return root_cause(record), *_suggestion(record)
-    name = f"The model was {plain(investigation.model, 80)}. " if investigation.model else ""
-    conclusion = f"**{plain(opinion_text(opinion))}** {name}Its quotations were checked, but its conclusion was not."
-    return (root_cause(record), conclusion) if opinion.disagrees else (conclusion, root_cause(record))
+    said = plain(fixed_sentence(opinion))
+    conclusion = text.paragraph(
+        f"**{said}**" if opinion.leads else said,
+        *opinion_notes(in_our_words(opinion)),
+        agreement_text(opinion),
+        f"The model was {plain(investigation.model, 80)}." if investigation.model else "",
+        "The model's quotations were checked, but its conclusion was not.",
+    )
+    if opinion.leads:
+        return conclusion, root_cause(record, "Result of the built-in checks")
+    return root_cause(record), conclusion
 
 
-def root_cause(record: IncidentRecord) -> str:
+def with_model_title(markdown: str, record: IncidentRecord) -> str:
+    """Add the model's title wherever a postmortem states its conclusion, for a reader who may see this record."""
+    if (opinion := record.model_opinion) is None or not opinion.conclusion.title:
+        return markdown
+    said, title = plain(fixed_sentence(opinion)), text.full_stop(plain(opinion.conclusion.title))
+    return markdown.replace(said, f"The model says: {title} It {said.removeprefix('The model ')}")
+
+
+def root_cause(record: IncidentRecord, label: str = "Root cause") -> str:
     """Write the section with the cause or failing service, the strongest evidence, and what else changed."""
     diagnosis = record.diagnosis
     if diagnosis is None:
@@ -47,7 +70,7 @@ def root_cause(record: IncidentRecord) -> str:
     finding = plain(finding_statement(diagnosis))
     quotations = plain(evidence_statement(diagnosis), _MAX_QUOTED_CHARACTERS)
     if cause := diagnosis.cause:
-        parts = _known_cause(diagnosis, cause, finding, quotations)
+        parts = _known_cause(diagnosis, cause, f"{label}: {finding}", quotations)
     elif diagnosis.place:
         place = text.paragraph(f"**{failing_place(record)}**", missing_data_note(diagnosis))
         parts = [place, text.paragraph(finding, quotations), *map(_evidence, diagnosis.hypotheses[:1])]
@@ -90,7 +113,7 @@ def _known_cause(diagnosis: Diagnosis, cause: Hypothesis, finding: str, quotatio
     """Return the paragraphs about a cause: the verdict, the quotations, the evidence and, for a defect, its fix."""
     change = f" It began with the change {plain(cause.change, 60)}." if cause.change else ""
     kind = f": {plain(hypothesis_phrase(cause), 120)}" if diagnosis.headline and cause.fault != "unknown" else ""
-    verdict = f"**Root cause: {finding}**{change} The diagnosis is {diagnosis.verdict}{kind}."
+    verdict = f"**{finding}**{change} The diagnosis is {diagnosis.verdict}{kind}."
     return [verdict, quotations, _evidence(cause), *(_fix(cause.defect) if cause.defect else ())]
 
 

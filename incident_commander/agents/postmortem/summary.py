@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from ...domain.record import IncidentRecord, impact_now, reopens
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import finding_statement, has_finding
-from ...domain.texts.model_texts import opinion_text
+from ...domain.texts.model_texts import agreement_text, checks_text, fixed_sentence
 from ...domain.texts.titles import diagnosis_title
 from ...domain.times import TO_DETECT, TO_RECOVER, IncidentTimes
 from ..alert_history import Firing, around_start, counted_names
@@ -64,9 +64,19 @@ def _summary_of_start(record: IncidentRecord, times: IncidentTimes, alerts: Sequ
 
 
 def _summary_of_cause(record: IncidentRecord) -> list[str]:
-    """Return what the agents and the model concluded, unless a person has stated the cause."""
+    """Return the incident's answer and the other opinion, unless a person has stated the cause."""
     if label := stated_cause(record):
         return [label]
+    opinion = record.model_opinion
+    if opinion is None:
+        return _summary_of_diagnosis(record)
+    said = plain(fixed_sentence(opinion))
+    if opinion.leads:
+        return [said, plain(checks_text(opinion, in_full=True))]
+    return [*_summary_of_diagnosis(record), said, agreement_text(opinion)]
+
+
+def _summary_of_diagnosis(record: IncidentRecord) -> list[str]:
     sentences = []
     diagnosis = record.diagnosis
     if diagnosis and diagnosis.cause:
@@ -77,8 +87,6 @@ def _summary_of_cause(record: IncidentRecord) -> list[str]:
             sentences += filter(None, (failing_place(record), missing_data_note(diagnosis)))
         if has_finding(diagnosis):
             sentences.append(plain(finding_statement(diagnosis)))
-    if opinion := record.model_opinion:
-        sentences.append(plain(opinion_text(opinion)))
     return sentences
 
 

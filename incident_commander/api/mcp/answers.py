@@ -12,6 +12,7 @@ from ...domain.texts.diagnosis_texts import changed_text, place_text
 from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import disagreement_text, headline_text
 from ...domain.texts.titles import diagnosis_quotations, diagnosis_title
+from ...views.model.opinion import OpinionView
 
 _NOTES = 20
 
@@ -35,6 +36,7 @@ class Explanation(Value):
     `suggested_by_the_model` has causes that a language model suggests. They are not part of the verdict: code checked
     only that their quotations exist. `model_headline` is the model's conclusion if the agents found no cause, and
     `model_disagreement` has both conclusions if they disagree. `model_conclusion` has the model's unverified reasoning.
+    If `model_opinion.leads` is true, its title is the incident's answer instead of `title`. Present it as the model's.
     """
 
     incident: Incident
@@ -64,6 +66,7 @@ class Explanation(Value):
     model_headline: str = ""
     model_disagreement: str = ""
     model_conclusion: Conclusion | None = None
+    model_opinion: OpinionView | None = None
 
 
 def explanation_of(record: IncidentRecord) -> Explanation:
@@ -100,6 +103,7 @@ def explanation_of(record: IncidentRecord) -> Explanation:
         model_headline=headline_text(opinion),
         model_disagreement=disagreement_text(opinion),
         model_conclusion=standing.conclusion if standing else None,
+        model_opinion=OpinionView.of(opinion) if opinion else None,
     )
 
 

@@ -11,6 +11,7 @@ from ...response.people.requests import PostmortemAsked
 from ...response.people.versions import Version
 from ...response.stage_context import load_record
 from ...store import Database
+from ...views.limited import record_within
 from ...views.reports.postmortems import Audience, load_with_figure, postmortem_of
 from ...views.reports.status.file import StatusFile
 from ..body import body_of, read_as
@@ -32,13 +33,14 @@ def postmortems_router(database: Database, status: StatusFile | None) -> APIRout
 
     @router.get("/file", summary="The postmortem as Markdown or PDF", response_class=Response, responses=FILES)
     async def file(
+        request: Request,
         incident_id: IncidentKey,
         format: FileFormat = "md",
         audience: Audience = "internal",
         version: Annotated[int | None, Query(ge=0, description="0: the generated text; default: the newest")] = None,
     ) -> Response:
         record, figure = await load_with_figure(database, IncidentId(incident_id))
-        shown = postmortem_of(record, audience, status, version)
+        shown = postmortem_of(record_within(record, request.user.rights.within("read")), audience, status, version)
         name = "public-postmortem" if audience == "public" else f"{incident_id}-postmortem"
         return await download(shown.markdown, name, format, None if audience == "public" else figure)
 

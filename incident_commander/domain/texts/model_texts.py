@@ -1,13 +1,20 @@
-"""States a model's conclusion in our own words, so that the sentence has none of the model's reasoning or advice."""
+"""Words a model's conclusion, either with its own title or in a fixed sentence that has none of its text.
+
+The results are not escaped. They contain whatever the opinion contains, so pass the opinion through `in_our_words` or
+`for_message` first, unless the reader may see the model's text.
+"""
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from ..base import ServiceName
+from ..incident import Incident
 from ..model_investigation import Conclusion, SuggestedCause
-from ..model_opinion import ModelOpinion
+from ..model_opinion import Agreement, ModelOpinion
 from .fault_texts import cause_phrase
+from .plain_prose import is_plain_prose
 from .titles import hypothesis_title
-from .wording import share
+from .wording import as_sentence, full_stop, listed, paragraph, share
 
 UNNAMED = ServiceName("a component without telemetry")
 """Replaces the name of such a component, which is untrusted and can come from the data of any service.
@@ -19,13 +26,45 @@ _OUTCOMES = {
     "nothing_wrong": "The model concludes that nothing is wrong",
     "faulty_alert": "The model concludes that the alert rule is faulty",
 }
+_AGREEMENTS: dict[Agreement, str] = {
+    "agree": "The built-in checks agree.",
+    "agree_in_part": "The built-in checks agree in part.",
+    "found_nothing": "The built-in checks found no cause.",
+    "disagree": "The built-in checks disagree.",
+}
+
+
+def in_our_words(opinion: ModelOpinion) -> ModelOpinion:
+    """Return an opinion whose texts are fixed sentences, which are safe for every reader and for every message."""
+    untitled = opinion.conclusion.updated({"title": "", "summary": ""})
+    return replace(opinion, conclusion=untitled, faults=tuple(map(without_untrusted_name, opinion.faults)))
+
+
+def for_message(opinion: ModelOpinion, incident: Incident, *, may_quote: bool) -> ModelOpinion:
+    """Return an opinion for a notification, the card or Slack.
+
+    It keeps the model's title and summary only if `may_quote` is set and both are plain prose.
+    """
+    fixed, said = in_our_words(opinion), opinion.conclusion
+    ends = (name for each in opinion.faults for name in (each.is_monitored and each.service, each.link_to) if name)
+    known = {*incident.services, *ends}
+    # They are checked together, so that a phone number cannot be split between them.
+    is_quotable = (
+        may_quote and said.title and is_plain_prose(paragraph(*map(as_sentence, (said.title, said.summary))), known)
+    )
+    return replace(fixed, conclusion=said) if is_quotable else fixed
+
+
+def without_untrusted_name(cause: SuggestedCause) -> SuggestedCause:
+    """Return a cause whose component is `UNNAMED`, unless it is a known one."""
+    return cause if cause.is_monitored else cause.updated({"service": UNNAMED})
 
 
 def conclusion_text(conclusion: Conclusion | None, causes: Sequence[SuggestedCause]) -> str:
-    """Return one sentence with the outcome and the confidence, or an empty string if the model gave no answer."""
+    """Return the fixed sentence with the outcome and the confidence, or an empty string if the model gave no answer."""
     confidence = f" ({conclusion.confidence} confidence)" if conclusion else ""
     if causes:
-        return f"The model suggests {suggested_phrase(causes[0])}{confidence}."
+        return f"The model suggests {_faults_phrase(causes)}{confidence}."
     if conclusion is None:
         return ""
     said = _OUTCOMES.get(conclusion.outcome)
@@ -34,37 +73,105 @@ def conclusion_text(conclusion: Conclusion | None, causes: Sequence[SuggestedCau
 
 def suggested_phrase(cause: SuggestedCause) -> str:
     """Describe a suggested cause in a phrase, such as `an outage of pay.example, which has no telemetry`."""
-    phrase = f"a problem in {cause.service}" if cause.fault == "unknown" else cause_phrase(cause.fault, cause.service)
+    if cause.link_to:
+        phrase = f"a broken link between {cause.link_to} and {cause.service}"
+    elif cause.fault == "unknown":
+        phrase = f"a problem in {cause.service}"
+    else:
+        phrase = cause_phrase(cause.fault, cause.service)
     return phrase if cause.is_monitored or cause.service == UNNAMED else f"{phrase}, which has no telemetry"
 
 
-def without_untrusted_name(cause: SuggestedCause) -> SuggestedCause:
-    """Return a cause whose component is `UNNAMED`, unless it is a known one."""
-    return cause if cause.is_monitored else cause.updated({"service": UNNAMED})
+def fixed_sentence(opinion: ModelOpinion) -> str:
+    """State an opinion without its title, and without the name of a component that has no telemetry."""
+    return conclusion_text(opinion.conclusion, in_our_words(opinion).faults)
 
 
-def opinion_text(opinion: ModelOpinion | None, *, with_name: bool = False) -> str:
-    """State the model's conclusion, and that it disagrees if it does. The result is empty if there is no opinion.
+def opinion_title(opinion: ModelOpinion) -> str:
+    """Return the model's title without a label, or else our own sentence, which names the model."""
+    return opinion.conclusion.title or conclusion_text(opinion.conclusion, opinion.faults)
 
-    Args:
-        with_name: Whether to name a component without telemetry. Without that name, the text is safe for every reader
-            of the incident and for every message.
+
+def brief_opinion(opinion: ModelOpinion) -> str:
+    """State an opinion for a list or the dashboard, where the title has to come early."""
+    said = opinion.conclusion
+    titled = said.title and f"The model says: {said.title} ({said.confidence} confidence)."
+    return paragraph(titled or opinion_title(opinion), *opinion_notes(opinion))
+
+
+def quoted_opinion(opinion: ModelOpinion, *, with_summary: bool = True) -> str:
+    """State an opinion with its title and its summary, labelled as the model's unverified words."""
+    said = opinion.conclusion
+    if not said.title:
+        return brief_opinion(opinion)
+    label = f"In the model's unverified words ({said.confidence} confidence):"
+    summary = full_stop(said.summary) if with_summary else ""
+    return paragraph(label, full_stop(said.title), summary, *opinion_notes(opinion))
+
+
+def opinion_notes(opinion: ModelOpinion) -> tuple[str, ...]:
+    """Return what a title may leave out: simultaneous faults, a broken link, and that it continues an earlier one."""
+    notes = []
+    if opinion.conclusion.title and opinion.has_several_components:
+        notes.append(f"The model suggests {_faults_phrase(opinion.faults)}.")
+    if opinion.continues is not None:
+        notes.append("This conclusion continues an earlier investigation by the model.")
+    return tuple(notes)
+
+
+def agreement_text(opinion: ModelOpinion) -> str:
+    """Say whether the built-in checks agree, agree in part, found nothing, or disagree."""
+    return _AGREEMENTS[opinion.agreement]
+
+
+def checks_text(opinion: ModelOpinion, *, in_full: bool = False) -> str:
+    """Say whether the built-in checks agree, and state their cause.
+
+    Unless `in_full` is set, their cause is left out if it only repeats the model's title.
     """
-    if opinion is None:
-        return ""
-    causes = [opinion.suggested] if opinion.suggested else []
-    said = conclusion_text(opinion.conclusion, causes if with_name else [*map(without_untrusted_name, causes)])
-    return f"The model disagrees with the agents. It {said.removeprefix('The model ')}" if opinion.disagrees else said
+    is_repetition = opinion.agreement == "agree" and bool(opinion.conclusion.title)
+    if opinion.found is None or (is_repetition and not in_full):
+        return agreement_text(opinion)
+    return f"{agreement_text(opinion)} They {_finding(opinion)}."
+
+
+def opinion_with_agreement(opinion: ModelOpinion) -> str:
+    """State an opinion and whether the built-in checks agree, for use where their own result is shown anyway."""
+    return f"{quoted_opinion(opinion)} {agreement_text(opinion)}"
+
+
+def answer_line(opinion: ModelOpinion) -> str:
+    """State an incident's answer in one line, followed by the other opinion."""
+    if opinion.leads:
+        return f"{brief_opinion(opinion)} {checks_text(opinion)}"
+    return f"The built-in checks {_finding(opinion)}. {brief_opinion(opinion)}"
 
 
 def headline_text(opinion: ModelOpinion | None) -> str:
-    """State the model's conclusion if it is the incident's headline, with the name of a component without telemetry."""
-    return "" if opinion is None or opinion.disagrees else opinion_text(opinion, with_name=True)
+    """Return the API's `model_headline`: our own sentence about the conclusion, if the agents found no cause."""
+    return "" if opinion is None or opinion.found else conclusion_text(opinion.conclusion, opinion.faults)
+
+
+def opinion_text(opinion: ModelOpinion) -> str:
+    """Return the fixed sentence, and say that the model disagrees with the agents if an action would need approval."""
+    said = fixed_sentence(opinion)
+    return f"The model disagrees with the agents. It {said.removeprefix('The model ')}" if opinion.disagrees else said
 
 
 def disagreement_text(opinion: ModelOpinion | None) -> str:
     """State the agents' cause and the model's conclusion, or return an empty string if they do not disagree."""
-    if opinion is None or (cause := opinion.disputed) is None:
+    if opinion is None or not opinion.disagrees:
         return ""
-    found = f"The agents found that {hypothesis_title(cause)} ({share(cause.probability)} confidence)."
-    return f"{found} {opinion_text(opinion)}"
+    return f"The agents {_finding(opinion)}. {opinion_text(opinion)}"
+
+
+def _finding(opinion: ModelOpinion) -> str:
+    if (cause := opinion.found) is None:
+        return "found no cause"
+    return f"found that {hypothesis_title(cause)} ({share(cause.probability)} confidence)"
+
+
+def _faults_phrase(causes: Sequence[SuggestedCause]) -> str:
+    """Describe the first cause and the faults that are present at the same time. Alternatives are left out."""
+    phrases = [suggested_phrase(each) for each in (causes[0], *(each for each in causes[1:] if each.is_simultaneous))]
+    return f"{len(phrases)} simultaneous faults: {listed(phrases)}" if phrases[1:] else phrases[0]

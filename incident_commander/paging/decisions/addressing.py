@@ -11,6 +11,7 @@ from ...domain.incident import Incident
 from ...domain.model_opinion import ModelOpinion
 from ...domain.notification import Delivery, EscalationStep, Notification, NotifiedState
 from ...domain.record import IncidentRecord
+from ...domain.texts.model_texts import for_message
 from ...store import Unit
 from ..incident_text import body_of, line_of, page_of, phase_of, subject_of, why_paged
 from ..routes.routing import Recipient, Routing, first_channels
@@ -25,6 +26,7 @@ JUST_PAGED = timedelta(minutes=1)
 This avoids paging the same people twice in quick succession.
 """
 NEWEST_EVENTS = 100
+_QUOTED_MODEL = "The message that was sent also had the model's own title and summary."
 _KINDS: tuple[EventKind, ...] = (
     "incident.status_changed", "diagnosis.made", "predictions.made", "plans.proposed", "plan.edited", "quorum.reached",
     "quorum.failed", "approval.requested", "approval.answered", "action.requested", "action.received",
@@ -45,6 +47,7 @@ class Envelope:
         resets_pager: Whether the message only resolves the incident in a paging service such as PagerDuty. This is
             needed because an incident that is acknowledged there cannot page anyone again.
         approvers: The people who are asked for the approval, if the recipients of this message cannot give it.
+        quotes_model: Whether the message has a model's own title and summary instead of a fixed sentence.
     """
 
     change: Change
@@ -55,6 +58,7 @@ class Envelope:
     round: int = 0
     resets_pager: bool = False
     approvers: tuple[str, ...] = ()
+    quotes_model: bool = False
 
 
 def envelopes(
@@ -122,6 +126,30 @@ def model_envelopes(
     return [Envelope("model", known.severity, False, {name: [] for name in names})] if names else []
 
 
+def with_model_text(
+    addressed: Sequence[Envelope],
+    opinion: ModelOpinion | None,
+    incident: Incident,
+    routing: Routing,
+    *,
+    may_quote: bool,
+) -> list[Envelope]:
+    """Mark the messages that quote the model. People whose role is limited get a separate message that does not."""
+    if opinion is None or not for_message(opinion, incident, may_quote=may_quote).conclusion.title:
+        return list(addressed)
+    directory, divided = routing.directory, []
+    for each in addressed:
+        limited = {
+            name: to for name, to in each.channels.items() if directory.is_limited(routing.channels[name].person)
+        }
+        others = {name: to for name, to in each.channels.items() if name not in limited}
+        if others:
+            divided.append(replace(each, channels=others, quotes_model=not each.resets_pager))
+        if limited or not others:
+            divided.append(replace(each, channels=limited))
+    return divided
+
+
 async def recent_record(unit: Unit, incident: Incident) -> IncidentRecord:
     """Return an incident with the recent events that its messages depend on."""
     events = await unit.ledger.newest_of(incident.id, _KINDS, NEWEST_EVENTS)
@@ -143,8 +171,19 @@ async def written(
     incident = record.incident
     alerts, link, phase = await unit.alerts.of_incident(incident.id), page_of(ops, incident.id), phase_of(record)
     is_merged = phase == "over" and not alerts
+
+    def shown(*, may_quote: bool) -> ModelOpinion | None:
+        return opinion and for_message(opinion, incident, may_quote=may_quote)
+
+    def body(each: Envelope, said: ModelOpinion | None) -> str:
+        facts = body_of(
+            record, alerts, link, now, each.condition, said, each.approvers, cause_first=each.change == "model"
+        )
+        return why_paged(each.change) + facts
+
     notifications: list[Notification] = []
     for each in addressed:
+        said = shown(may_quote=each.quotes_model)
         notification = Notification(
             incident_id=incident.id,
             audience="on_call" if phase in ASKS or (each.condition is not None and each.urgent) else "stakeholders",
@@ -154,8 +193,9 @@ async def written(
             subject=subject_of(
                 each.change, record, each.severity, each.condition, is_merged=is_merged, approvers=each.approvers
             ),
-            body=why_paged(each.change) + body_of(record, alerts, link, now, each.condition, opinion, each.approvers),
-            line=line_of(record, alerts, each.condition, opinion),
+            body=body(each, said),
+            timeline_body=f"{body(each, shown(may_quote=False))}\n{_QUOTED_MODEL}" if each.quotes_model else "",
+            line=line_of(record, alerts, each.condition, said),
             link=link,
             created_at=now,
             round=each.round,

@@ -9,6 +9,7 @@ from ...domain.base import IncidentId, JsonObject
 from ...domain.event import PAGER
 from ...domain.incident import Incident
 from ...domain.manual import Silence
+from ...domain.model_opinion import ModelOpinion, reportable
 from ...domain.notification import IncidentEscalations, Notification, NotifiedState
 from ...ingest.titles import follow_alert, is_about
 from ...store import Unit
@@ -16,7 +17,7 @@ from ...store.manual_changes import append
 from ..delivery.publishing import publish
 from ..routes.routing import Routing
 from .acknowledging import acknowledgement
-from .addressing import Envelope, envelopes, model_envelopes, recent_record, with_approvers, written
+from .addressing import Envelope, envelopes, model_envelopes, recent_record, with_approvers, with_model_text, written
 from .approvers import approvers_to_ask
 from .due_pages import PagingPlan, page
 from .history import History
@@ -63,11 +64,14 @@ async def prepare(
     silences: Sequence[Silence],
     ops: str,
     now: datetime,
+    *,
+    may_quote_model: bool = False,
 ) -> Dispatch:
     """Decide whom to notify about an incident and write the messages, without storing anything.
 
     Args:
         ops: The URL of /ops.
+        may_quote_model: Whether messages may contain a model's own title and summary.
     """
     paging = page(incident, history, before, routing, silences, now)
     update = UpdateDecision(None, before)
@@ -81,7 +85,8 @@ async def prepare(
         state = update.known or current_state(None, incident, history, paging.active)
         update = replace(update, known=state.updated({"assigned": assignment.sequence}))
     addressed = envelopes(paging, update, before, history, routing, now, assignment)
-    update, about_model = _with_conclusion(update, incident, history, paging, addressed, routing)
+    conclusion = reportable(history.model_opinion(), may_quote=may_quote_model)
+    update, about_model = _with_conclusion(update, incident, conclusion, paging, addressed, routing)
     addressed += about_model
     title = await _title(unit, incident, history)
     notifications: list[Notification] = []
@@ -92,7 +97,9 @@ async def prepare(
             addressed = with_approvers(
                 addressed, approvers_to_ask(record, paging, routing, channels, now), notified.severity
             )
-        notifications = await written(unit, record, addressed, ops, now, history.model_opinion)
+        opinion = history.model_opinion(may_be_firing=not record.has_ended_by_itself)
+        addressed = with_model_text(addressed, opinion, incident, routing, may_quote=may_quote_model)
+        notifications = await written(unit, record, addressed, ops, now, opinion)
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
     found = Dispatch(
         incident, paging, before, _known(update, paging, addressed, routing), title, deadline, notifications
@@ -104,18 +111,18 @@ async def prepare(
 def _with_conclusion(
     update: UpdateDecision,
     incident: Incident,
-    history: History,
+    opinion: ModelOpinion | None,
     paging: PagingPlan,
     addressed: Sequence[Envelope],
     routing: Routing,
 ) -> tuple[UpdateDecision, list[Envelope]]:
     """Return the update and the envelopes that report a model's conclusion, if it has not been reported yet."""
-    opinion, notified = history.model_opinion, update.known
+    notified = update.known
     if opinion is None or notified is None or paging.is_quiet or incident.ended_at is not None:
         return update, []
-    if notified.phase in ENDED or opinion.key in notified.conclusions:
+    if notified.phase in ENDED or opinion.update_key in notified.conclusions:
         return update, []
-    reported = notified.updated({"conclusions": (*notified.conclusions, opinion.key)})
+    reported = notified.updated({"conclusions": (*notified.conclusions, opinion.update_key)})
     return replace(update, known=reported), model_envelopes(paging, notified, addressed, routing)
 
 

@@ -85,6 +85,7 @@ class History:
     _investigation: ModelInvestigation | None = None
     _recurred_at: datetime | None = None
     _is_labelled: bool = False
+    _confirmed_number: int | None = None
     _alerts: dict[Fingerprint, tuple[Severity, Condition]] = field(default_factory=dict)
     """The original severity and the condition of each alert.
 
@@ -103,13 +104,18 @@ class History:
         """The conditions of all alerts that the incident has had, whether or not they are firing."""
         return {condition for _, condition in self._alerts.values()}
 
-    @property
-    def model_opinion(self) -> ModelOpinion | None:
-        """The model's current conclusion, as in `IncidentRecord.model_opinion`."""
+    def model_opinion(self, *, may_be_firing: bool = True) -> ModelOpinion | None:
+        """Return the model's current conclusion, as in `IncidentRecord.model_opinion`."""
         found = self._investigation
         if found is None or (self._recurred_at is not None and found.started_at < self._recurred_at):
             return None
-        return opinion_of(found, self._diagnosed_cause, is_labelled=self._is_labelled)
+        return opinion_of(
+            found,
+            self._diagnosed_cause,
+            is_labelled=self._is_labelled,
+            confirmed_number=self._confirmed_number,
+            may_be_firing=may_be_firing,
+        )
 
     def add(self, fact: Fact) -> bool:
         """Add the next event, and return whether it may change who is notified. Most alerts in a storm return False."""
@@ -141,6 +147,7 @@ class History:
                 self._investigation = done
             case "cause.labelled" | "label.withdrawn":
                 self._is_labelled = fact.kind == "cause.labelled"
+                self._confirmed_number = cast("int | None", payload.get("model_investigation"))
             case "approval.requested":
                 self.plan = Digest(str(payload["plan"]))
             case "action.requested":

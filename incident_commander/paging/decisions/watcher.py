@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 
 from ...domain.alert import SEVERITIES, URGENT, Severity
 from ...domain.base import IncidentId
+from ...domain.message_text import MessageText
 from ...store import Database, Unit, is_unavailable
 from ..routes.routing import Routing
 from .acknowledging import queue_acknowledgement
@@ -54,12 +55,14 @@ class Watcher:
         page: str,
         queued: Callable[[], None],
         pause_seconds: float = PAUSE_SECONDS,
+        message_text: MessageText | None = None,
     ) -> None:
         self._database = database
         self._routing = routing
         self._page = page
         self._queued = queued
         self._pause_seconds = pause_seconds
+        self._message_text = message_text or MessageText()
         self._changed = asyncio.Event()
         self.looked_at: float | None = None
         self._reset()
@@ -175,13 +178,15 @@ class Watcher:
 
     async def _prepare(self, unit: Unit, batch: list[IncidentId], now: datetime) -> list[Dispatch]:
         dispatches: list[Dispatch] = []
-        settled = set(batch)
+        settled, may_quote = set(batch), self._message_text.may_quote_model
         for incident, known in await unit.paging.states(batch):
             await asyncio.sleep(0)  # SQLite is read in the event loop
             settled.remove(incident.id)
             try:
                 history, silences = await self._histories.of(unit, incident.id), self._histories.silences(now)
-                found = await prepare(unit, incident, history, known, self._routing, silences, self._page, now)
+                found = await prepare(
+                    unit, incident, history, known, self._routing, silences, self._page, now, may_quote_model=may_quote
+                )
             except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
                 self._failed(incident.id, error, now)
                 continue

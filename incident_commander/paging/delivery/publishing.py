@@ -23,7 +23,7 @@ def publish(unit: Unit, notification: Notification, now: datetime, failures: tup
     update = Update(
         audience=notification.audience,
         subject=notification.subject,
-        body="" if notification.round else notification.body,
+        body="" if notification.round else notification.timeline_body or notification.body,
         delivered_to=notification.taken,
         failures=failures,
     )

@@ -133,6 +133,11 @@ class Directory:
             names = (listed.account,) if listed.account else (person.name, *listed.names)
         return next((self._accounts[name.casefold()] for name in names if name.casefold() in self._accounts), None)
 
+    def is_limited(self, person: str) -> bool:
+        """Return whether a person has an account that may not read all services. A shared channel has no person."""
+        account = self.account_of(person) if person else None
+        return account is not None and not account.rights.has("read")
+
     def accounts(self) -> Iterable[Account]:
         """Return all accounts. A revoked account has neither rights nor channels."""
         return self._accounts.values()

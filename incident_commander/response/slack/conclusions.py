@@ -2,6 +2,10 @@
 
 from datetime import datetime
 
+from ...domain.base import IncidentId
+from ...domain.message_text import MessageText
+from ...domain.model_opinion import ModelOpinion, reportable
+from ...domain.texts.model_texts import for_message
 from ...paging.channels import Slack, SlackRefused
 from ...paging.silences import moment
 from ...store import Database
@@ -12,26 +16,43 @@ from .threads import first_thread
 NEWEST_INVESTIGATIONS = 30
 
 
-async def post_conclusions(database: Database, slack: Slack, page: str, now: datetime) -> None:
+def posted_name(incident_id: IncidentId, opinion: ModelOpinion) -> str:
+    """Return the name of the stored value which records that a conclusion has been posted."""
+    return f"slack/{incident_id}/model/{opinion.update_key}"
+
+
+async def post_conclusions(
+    database: Database, slack: Slack, page: str, now: datetime, message_text: MessageText
+) -> None:
     """Post the conclusions about incidents that are in Slack and are not silenced. Raises SlackRefused."""
     async with database.read() as unit:
         opinions = await recent_opinions(unit, NEWEST_INVESTIGATIONS)
+    may_quote = message_text.may_quote_model
     for incident, opinion in opinions:
-        name = f"slack/{incident.id}/model/{opinion.key}"
-        async with database.read() as unit:
-            if await unit.values.get(name) is not None:
-                continue
-            thread = await first_thread(unit, incident.id)
-            if not (thread or await unit.values.names(f"slack/{incident.id}/")):
-                continue
-            if await unit.incident_list.group_of(incident.id, await moment(unit, now, incident.id)) == "quiet":
-                continue
+        name = posted_name(incident.id, opinion)
+        if not reportable(opinion, may_quote=may_quote):
+            continue
+        if (thread := await _place_to_post(database, incident.id, name, now)) is None:
+            continue
+        update = model_update(incident, for_message(opinion, incident, may_quote=may_quote), page)
         async with database.write() as unit:  # before posting, so that a crash cannot repeat the update
             await unit.values.put(name, {})
         try:
-            await slack.post(model_update(incident, opinion, page) | ({"thread_ts": thread} if thread else {}))
+            await slack.post(update | ({"thread_ts": thread} if thread else {}))
         except SlackRefused as refusal:
             if not refusal.is_about_the_message:
                 async with database.write() as unit:
                     await unit.values.delete(name)
             raise
+
+
+async def _place_to_post(database: Database, incident_id: IncidentId, name: str, now: datetime) -> str | None:
+    """Return the thread for a conclusion, an empty string for the channel, or None if it is not to be posted."""
+    async with database.read() as unit:
+        if await unit.values.get(name) is not None:
+            return None
+        thread = await first_thread(unit, incident_id)
+        if not (thread or await unit.values.names(f"slack/{incident_id}/")):
+            return None
+        group = await unit.incident_list.group_of(incident_id, await moment(unit, now, incident_id))
+        return None if group == "quiet" else thread or ""

@@ -7,13 +7,17 @@ from functools import partial
 from ...domain.alert import SEVERITIES
 from ...domain.base import IncidentId, JsonObject, UtcDatetime, Value
 from ...domain.incident import Incident
+from ...domain.message_text import MessageText
 from ...domain.record import IncidentRecord
+from ...domain.texts.model_texts import for_message
 from ...paging.channels import Slack
 from ...paging.channels.slack import Posted
 from ...paging.silences import moment
 from ...store import Database, Unit
 from ...store.incident_list import Filters
+from ...store.model_opinions import model_opinions
 from ...store.upkeep.outage import despite_outages
+from .conclusions import posted_name
 from .message import escalation, escalation_list
 from .threads import link_thread
 
@@ -36,10 +40,11 @@ class Escalations:
         page: The URL of /ops.
     """
 
-    def __init__(self, database: Database, slack: Slack, page: str) -> None:
+    def __init__(self, database: Database, slack: Slack, page: str, message_text: MessageText | None = None) -> None:
         self._database = database
         self._slack = slack
         self._page = page
+        self._message_text = message_text or MessageText()
         self._posted: set[IncidentId] = set()
 
     async def post(self, now: datetime) -> None:
@@ -62,13 +67,14 @@ class Escalations:
         while waiting:
             count = 1 if window.messages < MOST_SINGLE else len(waiting)
             posted, waiting = waiting[:count], waiting[count:]
-            thread = None
+            thread, conclusion = None, ""
             if count == 1:
-                thread = await self._slack.post(await self._message(posted[0]))
+                message, conclusion = await self._message(posted[0])
+                thread = await self._slack.post(message)
             else:
                 await self._slack.post(escalation_list(posted, self._page))
             window = window.updated({"messages": window.messages + 1})
-            await despite_outages(partial(self._record, posted, window, thread))
+            await despite_outages(partial(self._record, posted, window, thread, conclusion))
 
     async def _waiting(self, unit: Unit, now: datetime) -> list[Incident]:
         at = await moment(unit, now)
@@ -78,16 +84,23 @@ class Escalations:
         waiting = (each for each in escalated if each.id not in self._posted)
         return sorted(waiting, key=lambda each: SEVERITIES.index(each.severity))
 
-    async def _message(self, incident: Incident) -> JsonObject:
+    async def _message(self, incident: Incident) -> tuple[JsonObject, str]:
+        """Return the message, and the `posted_name` of the model's conclusion in it, which may be empty."""
         async with self._database.read() as unit:
             changes = await unit.ledger.newest_of(incident.id, ("incident.status_changed",), 1)
             found = IncidentRecord(incident, await unit.ledger.newest_of(incident.id, ("diagnosis.made",), 1)).diagnosis
+            opinion = (await model_opinions(unit, [incident])).get(incident.id)
         why = str(changes[0].payload["reason"]) if changes else ""
-        return escalation(incident, why, self._page, found)
+        shown = opinion and for_message(opinion, incident, may_quote=self._message_text.may_quote_model)
+        return escalation(incident, why, self._page, found, shown), posted_name(incident.id, opinion) if opinion else ""
 
-    async def _record(self, incidents: Sequence[Incident], window: _Window, thread: Posted | None = None) -> None:
+    async def _record(
+        self, incidents: Sequence[Incident], window: _Window, thread: Posted | None = None, conclusion: str = ""
+    ) -> None:
         async with self._database.write() as unit:
             await unit.values.put(_WINDOW_NAME, window.model_dump(mode="json"))
+            if conclusion:
+                await unit.values.put(conclusion, {})
             for incident in incidents:
                 await unit.values.put(_name(incident), {"posted": True})
                 if thread is not None:

@@ -13,7 +13,7 @@ from ...domain.model_opinion import ModelOpinion
 from ...domain.questions import Exchange
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import diagnosis_paragraph
-from ...domain.texts.model_texts import disagreement_text, opinion_text
+from ...domain.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
 from ...domain.texts.proposal_texts import source_text
 from ...domain.texts.wording import one_line
 from ...paging.channels.message import NO_COMMAND
@@ -105,14 +105,20 @@ def proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
     return {"text": _escaped(subject), "blocks": blocks}
 
 
-def escalation(incident: Incident, why: str, page: str, diagnosis: Diagnosis | None = None) -> JsonObject:
-    """Build the Slack message for an incident that needs a person, with buttons to acknowledge and to close it."""
+def escalation(
+    incident: Incident, why: str, page: str, diagnosis: Diagnosis | None = None, opinion: ModelOpinion | None = None
+) -> JsonObject:
+    """Build the Slack message for an incident that needs a person, with buttons to acknowledge and to close it.
+
+    Args:
+        opinion: The model's conclusion, as `for_message` returns it.
+    """
     subject = one_line(f"Needs you: {incident.title}", HEADER_CHARACTERS)
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain("Needs you")},
         _link(page, incident.id, incident.title, incident.severity),
         *([_section(f"*Why*\n{_escaped(why)}")] if why else []),
-        *(_diagnosis(diagnosis) if diagnosis else ()),
+        *_causes(diagnosis, opinion),
         _reason_field("close"),
         {
             "type": "actions",
@@ -135,8 +141,8 @@ def escalation_list(incidents: Sequence[Incident], page: str) -> JsonObject:
 
 
 def model_update(incident: Incident, opinion: ModelOpinion, page: str) -> JsonObject:
-    """Build the message that reports a model's conclusion. It contains no text that the model wrote."""
-    said = _escaped(disagreement_text(opinion) or opinion_text(opinion))
+    """Build the message that reports a model's conclusion, as `for_message` returns it."""
+    said = _escaped(f"{quoted_opinion(opinion)} {checks_text(opinion)}")
     return {"text": said, "blocks": [_section(said), _link(page, incident.id, incident.title, incident.severity)]}
 
 
@@ -274,8 +280,18 @@ def _buttons(asked: PendingApproval) -> list[JsonValue]:
     ]
 
 
-def _diagnosis(diagnosis: Diagnosis) -> Iterator[JsonValue]:
-    yield _section(f"*Root cause*\n{_escaped(diagnosis_paragraph(diagnosis))}")
+def _causes(diagnosis: Diagnosis | None, opinion: ModelOpinion | None) -> list[JsonValue]:
+    """Return the sections with the incident's answer, followed by those with the other opinion."""
+    leads = opinion is not None and opinion.leads
+    found = list(_diagnosis(diagnosis, "Built-in checks" if leads else "Root cause")) if diagnosis else []
+    if opinion is None:
+        return found
+    said = _escaped(opinion_with_agreement(opinion))
+    return [_section(f"*Root cause*\n{said}"), *found] if leads else [*found, _section(said)]
+
+
+def _diagnosis(diagnosis: Diagnosis, heading: str) -> Iterator[JsonValue]:
+    yield _section(f"*{heading}*\n{_escaped(diagnosis_paragraph(diagnosis))}")
     if defect := diagnosis.defect:
         yield _section(f"*Fix*\n{_escaped(one_line(defect.fix, LONGEST_SENTENCE))}")
         if defect.command:

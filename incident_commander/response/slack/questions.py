@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from functools import partial
 
 from ...domain.base import IncidentId, JsonObject
+from ...domain.message_text import MessageText
 from ...paging.channels import Slack, SlackRefused
 from ...paging.channels.slack import Posted
 from ...paging.silences import moment
@@ -49,13 +50,15 @@ class SlackAsking:
         pause_seconds: float = PAUSE_SECONDS,
         *,
         offers_proposals: bool = False,
+        message_text: MessageText | None = None,
     ) -> None:
         self._offers_proposals = offers_proposals
         self._database = database
         self._pending = pending
         self._slack = slack
         self._page = page
-        self._escalations = Escalations(database, slack, page)
+        self._message_text = message_text or MessageText()
+        self._escalations = Escalations(database, slack, page, self._message_text)
         self._look_seconds = look_seconds
         self._pause_seconds = pause_seconds
         self._wait_seconds = 0.0
@@ -104,7 +107,7 @@ class SlackAsking:
         try:
             await self._ask(now)
             await self._escalations.post(now)
-            await post_conclusions(self._database, self._slack, self._page, now)
+            await post_conclusions(self._database, self._slack, self._page, now, self._message_text)
         except SlackRefused as refusal:
             self._wait_seconds = refusal.wait_seconds or min(max(2 * waited, self._pause_seconds), self._look_seconds)
             self._resume_at = time.monotonic() + self._wait_seconds

@@ -4,7 +4,7 @@ import reflex as rx
 
 from ...views.findings import EvidenceRow, HypothesisRow, PredictionRow
 from ...views.pages.inaction import Obstacle
-from ..components.badges import provenance
+from ..components.badges import chip, provenance
 from ..components.charts import plot
 from ..components.commands import command
 from ..components.graph import graph_node, service_graph
@@ -66,15 +66,7 @@ def _answers() -> rx.Component:
     answers = LiveState.answers
     successor = rx.el.a("Open the incident that these alerts were moved to", href=answers.successor)
     fix_command = rx.cond(answers.command != "", command(answers.command, label="Command for the fix"))
-    model_step = rx.cond(answers.model_step != "", rx.el.p(answers.model_step))
-    needed = rx.fragment(answers.needed, model_step, rx.cond(answers.fix == "", fix_command), links(answers.links))
-    cause = rx.fragment(
-        rx.el.strong(rx.cond(answers.headline != "", answers.headline, answers.what)),
-        rx.foreach(answers.quotations, lambda quotation: rx.el.p(quotation, class_name="quotation")),
-        rx.cond(answers.other_opinion != "", rx.el.p(answers.other_opinion, id="other-opinion")),
-        rx.cond(answers.missing != "", rx.el.p(answers.missing, id="missing-data")),
-        cause_controls(),
-    )
+    needed = rx.fragment(answers.needed, rx.cond(answers.fix == "", fix_command), _model_steps(), links(answers.links))
     return rx.el.section(
         rx.cond(
             answers.warning != "",
@@ -82,7 +74,7 @@ def _answers() -> rx.Component:
         ),
         rx.el.dl(
             rx.cond(answers.firing != "", fact("Alerts", answers.firing)),
-            rx.cond(LiveState.about.kind == "fix", fact("Risk", answers.what), fact("Root cause", cause)),
+            rx.cond(LiveState.about.kind == "fix", fact("Risk", answers.what), fact("Root cause", _cause())),
             fact("Started", answers.began),
             fact("Affects", answers.affected),
             fact("Response", answers.doing),
@@ -95,6 +87,33 @@ def _answers() -> rx.Component:
         class_name="panel",
         aria_label="Summary",
     )
+
+
+def _cause() -> rx.Component:
+    """Render the incident's answer and the other opinion. The quotations follow the result of the built-in checks."""
+    answers = LiveState.answers
+    quotations = rx.foreach(answers.quotations, lambda quotation: rx.el.p(quotation, class_name="quotation"))
+    other_opinion = rx.cond(answers.other_opinion != "", rx.el.p(answers.other_opinion, id="other-opinion"))
+    label = rx.el.p(answers.model_label, chip("Not verified"), id="model-label", class_name="row-meta")
+    by_model = rx.fragment(
+        rx.el.strong(answers.headline),
+        rx.cond(answers.model_label != "", label),
+        rx.foreach(answers.model_notes, lambda note: rx.el.p(note)),
+        other_opinion,
+        quotations,
+    )
+    return rx.fragment(
+        rx.cond(answers.headline != "", by_model, rx.fragment(rx.el.strong(answers.what), quotations, other_opinion)),
+        rx.cond(answers.missing != "", rx.el.p(answers.missing, id="missing-data")),
+        cause_controls(),
+    )
+
+
+def _model_steps() -> rx.Component:
+    answers = LiveState.answers
+    steps = rx.el.p(rx.el.strong("The model's steps (not checked): "), answers.model_step, class_name="quotation")
+    shown = rx.el.div(rx.el.p(answers.no_model_fix), rx.cond(answers.model_step != "", steps), id="model-steps")
+    return rx.cond(answers.no_model_fix != "", shown)
 
 
 def _plots() -> rx.Component:

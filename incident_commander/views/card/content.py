@@ -5,9 +5,11 @@ from datetime import datetime
 
 from ...domain.approval_options import shown_options
 from ...domain.incident import Incident
+from ...domain.model_opinion import ModelOpinion
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
+from ...domain.texts.model_texts import checks_text, for_message, quoted_opinion
 from ...domain.texts.proposal_texts import options_text
 from ...paging.decisions.upcoming import UpcomingPage
 from ...paging.incident_text import alert_text, assignment_line, cause_lines, next_step, pending_handover
@@ -26,7 +28,7 @@ class Summary:
     Attributes:
         symptom: The alert's own summary. It is empty once a cause is known, to keep the card short.
         handover: Who has handed the incident over to whom and why, until it is acknowledged.
-        cause: The cause or the best lead with its quotations, followed by the model's disagreement or the missing data.
+        cause: The incident's answer or the best lead, followed by the other opinion or the missing data.
         next_step: The next step, or the plan if `needs_approval` is set.
         escalation: The start of the sentence about the next page, whose time is `escalates_at`.
         approval_refusal: Whom to ask, if the reader cannot approve the plan.
@@ -47,21 +49,32 @@ class Summary:
 
 
 async def summary_of(
-    database: Database, incident: Incident, upcoming: UpcomingPage | None, *, may_read: bool
+    database: Database,
+    incident: Incident,
+    upcoming: UpcomingPage | None,
+    *,
+    may_read: bool,
+    may_quote_model: bool = False,
 ) -> Summary:
-    """Return the card's facts. The plot and the names of those paged next need the right to read the incident."""
+    """Return the card's facts. The plot and the names of those paged next need the right to read the incident.
+
+    Args:
+        may_quote_model: Whether the card may show a model's own title instead of a fixed sentence.
+    """
     async with database.read(urgent=True) as unit:
         record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
         firing = [each for each in await unit.alerts.of_incident(incident.id) if each.status == "firing"]
         plots = incident_plots(record, await load_snapshot(unit, incident.id)) if may_read else ()
     options = shown_options(record)
     step = options_text(options) if options else next_step(record)
+    opinion = record.model_opinion and for_message(record.model_opinion, incident, may_quote=may_quote_model)
+    has_answer = bool(record.diagnosis and record.diagnosis.cause) or bool(opinion and opinion.leads)
     return Summary(
         severity=incident.severity,
         title=text.one_line(incident.title, 160),
         began_at=record.began_at,
-        symptom="" if record.diagnosis and record.diagnosis.cause else text.one_line(alert_text(record, firing), 120),
-        cause=_cause(record),
+        symptom="" if has_answer else text.one_line(alert_text(record, firing), 120),
+        cause=_cause(record, opinion),
         handover=assignment_line(record) if pending_handover(record) else "",
         next_step="" if incident.ended_at else text.full_stop(step),
         needs_approval=bool(options),
@@ -71,9 +84,8 @@ async def summary_of(
     )
 
 
-def _cause(record: IncidentRecord) -> str:
-    opinion = record.model_opinion
-    lines = cause_lines(record, opinion)
-    is_headline = opinion is not None and not opinion.disagrees
-    said = " ".join(text.full_stop(line) for line in (lines[:1] if is_headline else lines))
+def _cause(record: IncidentRecord, opinion: ModelOpinion | None) -> str:
+    if opinion is not None and opinion.leads:
+        return f"{quoted_opinion(opinion, with_summary=False)} {checks_text(opinion)}"
+    said = " ".join(text.full_stop(line) for line in cause_lines(record, opinion))
     return said or ("" if record.incident.ended_at else "The root cause is not known yet.")

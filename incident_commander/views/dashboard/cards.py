@@ -9,11 +9,12 @@ from ...analysis.risks import headline
 from ...domain.ballot import AgentName
 from ...domain.base import Value, utc_now
 from ...domain.incident import STAGES, Incident, Stage
+from ...domain.model_opinion import ModelOpinion
 from ...domain.record import IncidentRecord
 from ...domain.risk import Risk
 from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
-from ...domain.texts.model_texts import conclusion_text, opinion_text
+from ...domain.texts.model_texts import agreement_text, brief_opinion, checks_text, conclusion_text
 from ..model.progress import doing, investigations_at, recent_steps
 from .findings import Finding, finding_of
 
@@ -170,13 +171,16 @@ def _with_model(card: AgentCard, records: Sequence[IncidentRecord], now: datetim
             working = _with("diagnosis", "working", Finding(doing(newest[0])), record)
             return working.updated({"steps": recent_steps(newest[0], MODEL_STEPS)})
     shown = next((each for each in records if each.incident.id == card.incident.id), None)
-    if shown is None or card.state == "working" or not shown.model_investigations or shown.label is not None:
+    if shown is None or card.state == "working" or not shown.model_investigations:
         return card
+    if (opinion := shown.model_opinion) is not None and not opinion.is_replaced:
+        return _with_opinion(card, opinion, shown)
+    return card if shown.label else _with_suggestion(card, shown)
+
+
+def _with_suggestion(card: AgentCard, shown: IncidentRecord) -> AgentCard:
+    """Add the result of an investigation that found nothing, or that an earlier version stored without a conclusion."""
     found, standing = shown.diagnosis, shown.standing_investigation
-    if (opinion := shown.model_opinion) is not None:
-        if opinion.disagrees:
-            return card.updated({"steps": (opinion_text(opinion),)})
-        return _with("diagnosis", "incomplete", Finding(opinion_text(opinion), shortfall="Not verified"), shown)
     conclusion = standing.conclusion if standing else None
     if found is None or (found.verdict == "confirmed" and conclusion is None):
         return card
@@ -190,6 +194,17 @@ def _with_model(card: AgentCard, records: Sequence[IncidentRecord], now: datetim
         return _with("diagnosis", "incomplete", Finding(f"{suggested} {why}", shortfall="Not sure"), shown)
     agrees = (found.cause.service, found.cause.fault) == (cause.service, cause.fault)
     return card.updated({"steps": ("The model agrees." if agrees else suggested,)})
+
+
+def _with_opinion(card: AgentCard, opinion: ModelOpinion, record: IncidentRecord) -> AgentCard:
+    """Show the incident's answer as the card's finding, and the other opinion below it."""
+    if not opinion.leads:
+        return card.updated({"steps": (brief_opinion(opinion), agreement_text(opinion))})
+    if opinion.agreement == "agree":
+        answered = _with("diagnosis", "done", Finding(brief_opinion(opinion)), record)
+    else:
+        answered = _with("diagnosis", "incomplete", Finding(brief_opinion(opinion), shortfall="Not verified"), record)
+    return answered.updated({"steps": (checks_text(opinion),)})
 
 
 def _has_passed(record: IncidentRecord, stage: Stage) -> bool:

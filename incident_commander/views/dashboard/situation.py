@@ -9,6 +9,7 @@ from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.missing_data import missing_data
+from ...domain.texts.model_texts import answer_line
 from ...paging.decisions.histories import standing
 from ...paging.decisions.upcoming import UpcomingPage, upcoming_page
 from ...paging.incident_text import cause_summary, next_step, pending_handover
@@ -112,9 +113,11 @@ class Situation:
 
 
 def _outage(record: IncidentRecord) -> OutageView:
+    opinion = record.model_opinion
+    cause = answer_line(opinion) if opinion and not opinion.is_replaced else cause_summary(record)
     return OutageView(
         id=record.incident.id,
-        cause=cause_summary(record) or "The root cause is not known yet.",
+        cause=cause or "The root cause is not known yet.",
         missing=missing_data(record.diagnosis),
         next_step=text.full_stop(next_step(record)),
     )

@@ -62,7 +62,7 @@ class SuggestionsView(Value):
         by: The model's name and the time of its suggestions.
         status: What the model is doing, or why it suggests nothing. It is empty if the suggestions need no comment.
         leads: Whether the suggestions appear on the incident's first screen. This is false once a cause has been
-            confirmed, unless the model disagrees with the agents.
+            confirmed, unless the model has found something else.
         proposal: The fix that the model chose, with its reason, and why approval was not requested if it was not.
     """
 
@@ -101,9 +101,11 @@ def suggestions_view(record: IncidentRecord, now: datetime) -> SuggestionsView:
 
 
 def is_cause_settled(record: IncidentRecord) -> bool:
-    """Return whether a person stated the cause, or the agents confirmed one and the model does not disagree."""
+    """Return whether a person stated the cause, or the agents confirmed one and the model has found nothing else."""
     is_confirmed = record.diagnosis is not None and record.diagnosis.verdict == "confirmed"
-    return record.label is not None or (is_confirmed and record.disagreement is None)
+    opinion = record.model_opinion
+    differs = opinion is not None and (opinion.disagrees or (opinion.leads and opinion.agreement != "agree"))
+    return record.label is not None or (is_confirmed and not differs)
 
 
 def conclusion_rows(investigation: ModelInvestigation) -> tuple[SuggestionRow, ...]:
@@ -140,7 +142,8 @@ def _proposal(record: IncidentRecord, standing: ModelInvestigation) -> str:
 def _row(record: IncidentRecord, cause: SuggestedCause, offers: tuple[Offer, ...]) -> SuggestionRow:
     """Return the row of a cause. It has no details if the agents found the same cause."""
     own, row = record.diagnosis.cause if record.diagnosis else None, _cause_row(cause)
-    if own is None or (own.service, own.fault) != (cause.service, cause.fault):
+    is_same_cause = own is not None and (own.service, own.fault) == (cause.service, cause.fault)
+    if not is_same_cause or cause.is_simultaneous or cause.link_to:
         return row.updated({"offers": offers})
     verb = "also considers the agents' cause" if record.disagreement else "agrees with the agents"
     return SuggestionRow(
@@ -151,7 +154,7 @@ def _row(record: IncidentRecord, cause: SuggestedCause, offers: tuple[Offer, ...
 def _cause_row(cause: SuggestedCause) -> SuggestionRow:
     phrase = suggested_phrase(cause)
     return SuggestionRow(
-        title=f"{phrase[:1].upper()}{phrase[1:]}",
+        title=f"At the same time: {phrase}" if cause.is_simultaneous else f"{phrase[:1].upper()}{phrase[1:]}",
         confidence=f"{cause.confidence.capitalize()} confidence" if cause.confidence else "",
         explanation=cause.explanation,
         cited=cited_lines(cause.citations),

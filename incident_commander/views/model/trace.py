@@ -98,8 +98,10 @@ def _trace(investigation: ModelInvestigation, recorded: bool) -> TraceRow:
         text.counted(investigation.tokens, "token") if investigation.tokens else "",
         cost_text([each for step in investigation.steps for each in step.usage if each.service is not None]),
     )
+    started = f"started at {text.clock_time(investigation.started_at)} UTC"
+    continued = "" if investigation.continues is None else f", continuing investigation {investigation.continues}"
     return TraceRow(
-        title=f"Investigation {investigation.number}, started at {text.clock_time(investigation.started_at)} UTC",
+        title=f"Investigation {investigation.number}, {started}{continued}",
         model=investigation.model,
         kind="recorded" if recorded else answered.kind if answered else "",
         source=answered.source if answered else "",

@@ -14,6 +14,7 @@ from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import suggested_phrase, without_untrusted_name
 from ...domain.texts.titles import diagnosis_title
 from ...domain.texts.wording import one_line
+from ...paging.incident_text import cause_lines
 from ..model.suggestions import is_cause_settled
 from .incident_data import IncidentData
 
@@ -60,6 +61,8 @@ def health_answer(question: str, data: IncidentData) -> str:
         parts.append(f"This answer leaves out {text.counted(left_out, 'more service')}. Ask about one by its name.")
     if corrected := correction(data.record):
         parts.insert(0, corrected)
+    elif (opinion := data.record.model_opinion) and opinion.leads:
+        parts += cause_lines(data.record, opinion)
     elif found and found.cause and found.cause.service not in services:
         parts.append(_cause(found, data))
     parts += (suggestion_text(each) for each in open_suggestions(data.record) if each.service in services)
@@ -95,7 +98,7 @@ def open_suggestions(record: IncidentRecord) -> tuple[SuggestedCause, ...]:
 def suggestion_text(cause: SuggestedCause) -> str:
     """Describe a cause that the model suggested, and state that it is not confirmed."""
     explanation = text.full_stop(one_line(cause.explanation, 300))
-    return f"Suggested by the model, and not confirmed: {suggested_phrase(cause)}. {explanation}"
+    return f"Suggested by the model, and not confirmed: {suggested_phrase(cause)}. {explanation}".rstrip()
 
 
 def _asked_about(question: str, data: IncidentData) -> tuple[list[ServiceName], dict[str, list[ServiceName]]]:

@@ -11,11 +11,12 @@ from ...domain.findings import Diagnosis
 from ...domain.incident import Incident, Stage
 from ...domain.record import IncidentRecord
 from ...domain.texts.messages import some_of
+from ...domain.texts.model_texts import answer_line
 from ...domain.texts.titles import capitalised_title
 from ...domain.times import START_KINDS, incident_times
 from ...store import Unit
 from ...store.incident_list import Group
-from ...store.model_opinions import model_conclusions
+from ...store.model_opinions import readable_opinions
 from ...store.search.finding import is_label, search_words
 from ...store.search.words import folded, indexed, terms
 
@@ -45,9 +46,9 @@ class IncidentRow(Value):
             never counted as a real incident.
         step: The position of the agents' current step in STEPS, starting at 1. It is 0 if the agents are not at any of
             these steps.
-        summary: The model's conclusion if it is the headline or a disagreement, or else the title of the incident's
-            cause, or else the text of the main alert. If `found_in` is set, this is the text that matched the
-            search instead.
+        summary: The incident's answer and the other opinion if a model has concluded, or else the title of the
+            incident's cause, or else the text of the main alert. If `found_in` is set, this is the text that matched
+            the search instead.
         found_in: The alert or field that matched the search. It is empty if the title or the services matched.
         folded: Whether the dashboard hides the row until the reader asks for the older warnings.
     """
@@ -73,8 +74,14 @@ class IncidentRow(Value):
     folded: bool = False
 
 
-async def incident_rows(unit: Unit, incidents: Sequence[Incident], group: Group) -> list[IncidentRow]:
-    """Return the rows for the given incidents, which all belong to one group."""
+async def incident_rows(
+    unit: Unit, incidents: Sequence[Incident], group: Group, *, may_read_model: bool = False
+) -> list[IncidentRow]:
+    """Return the rows for the given incidents, which all belong to one group.
+
+    Args:
+        may_read_model: Whether the reader may see a model's own title. Other readers get a fixed sentence.
+    """
     ended = [each.id for each in incidents if each.ended_at]
     events = await unit.ledger.of_incidents(ended, _READ) if ended else ()
     rows = [incident_row(each, group, [e for e in events if e.incident_id == each.id]) for each in incidents]
@@ -83,7 +90,8 @@ async def incident_rows(unit: Unit, incidents: Sequence[Incident], group: Group)
     made = await unit.ledger.newest_of_each(diagnosed, "diagnosis.made") if diagnosed else ()
     diagnoses = {str(each.incident_id): Diagnosis.model_validate(each.payload) for each in made}
     summaries = {key: _line(capitalised_title(found)) for key, found in diagnoses.items() if found.cause}
-    summaries |= await model_conclusions(unit, incidents)
+    opinions = await readable_opinions(unit, incidents, may_read_model=may_read_model)
+    summaries |= {key: answer_line(each) for key, each in opinions.items() if not each.is_replaced}
     return [row.updated({"summary": summaries.get(row.id, "")}) for row in rows]
 
 

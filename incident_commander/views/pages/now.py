@@ -4,30 +4,40 @@ from ...agents.event_text import closing_of, event_text
 from ...domain.alert import SEVERITIES
 from ...domain.approval_options import shown_options
 from ...domain.base import Value
+from ...domain.model_investigation import Conclusion, ModelInvestigation, Outcome
+from ...domain.model_proposals import proposal_of, why_not_requested
 from ...domain.record import IncidentRecord, impact_now
 from ...domain.risk import Risk
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import has_finding, quotation_lines
 from ...domain.texts.messages import some_of
 from ...domain.texts.missing_data import missing_data
-from ...domain.texts.model_texts import headline_text, opinion_text
+from ...domain.texts.model_texts import opinion_notes, opinion_title, opinion_with_agreement
 from ...domain.texts.stored_reasons import current_wording
 from ...domain.texts.titles import capitalised_title
 from ...domain.texts.wording import one_line
 from ...domain.times import incident_times
 from ...paging.incident_text import (
-    agents_line,
     assignment_line,
     cause_summary,
+    checks_line,
     defect_to_fix,
     done_line,
     manual_fix,
     next_step,
+    phase_of,
 )
 from ..alerts import LinkRow, day_and_time, firing_count, link_rows
 from .address import incident_href
 from .inaction import Obstacle, obstacle
 from .incident_data import IncidentData
+
+_WITHOUT_FIX: dict[Outcome, str] = {
+    "cause": "The model proposes no fix, because no available action fits its cause or it chose none of them.",
+    "nothing_wrong": "The model proposes no fix, because it found no fault.",
+    "faulty_alert": "The model proposes no fix, because no action changes an alert rule.",
+    "cannot_tell": "The model proposes no fix, because it cannot tell what the cause is.",
+}
 
 
 class AnswersView(Value):
@@ -37,10 +47,14 @@ class AnswersView(Value):
         what: The title of the diagnosis, and how certain it is.
         quotations: The measurements or log lines that `what` rests on.
         missing: What could not be read, if the cause is not known.
-        headline: The model's conclusion, if the agents found no cause. It is shown instead of `what`.
-        other_opinion: What the agents found if there is a `headline`, or else the model's disagreement with them.
-        model_step: What the model advises a person to check, if neither it nor the agents found the cause. It is not
-            verified, and may contain commands.
+        headline: The model's title, if its conclusion is the incident's answer. It is shown instead of `what`.
+        model_label: Says that `headline` is the model's own text, and how confident the model is.
+        model_notes: The model's summary, its simultaneous faults or broken link, and whether it continues an earlier
+            conclusion.
+        other_opinion: What the built-in checks say if there is a `headline`, or else the model's conclusion.
+        no_model_fix: Why the model proposes no fix.
+        model_step: The model's steps for a person, if it proposes no fix. They are not checked, and may contain
+            commands.
         obstacle: Why the agents took no action. Its reason is empty if nothing prevented them from acting.
         fix: Instructions for fixing a cluster defect. They are omitted if `needed` already contains them.
         command: The command for that fix.
@@ -54,7 +68,10 @@ class AnswersView(Value):
     quotations: tuple[str, ...] = ()
     missing: str = ""
     headline: str = ""
+    model_label: str = ""
+    model_notes: tuple[str, ...] = ()
     other_opinion: str = ""
+    no_model_fix: str = ""
     model_step: str = ""
     began: str = ""
     affected: str = ""
@@ -76,16 +93,11 @@ def answers_view(data: IncidentData) -> AnswersView:
     record, blocked = data.record, obstacle(data)
     over = record.incident.ended_at is not None
     successor, defect = _successor(record), defect_to_fix(record)
-    opinion = record.model_opinion
-    headline = headline_text(opinion)
-    return AnswersView(
+    view = AnswersView(
         firing=_firing(data),
         what=_cause(data),
-        quotations=quotation_lines(record.diagnosis) if record.diagnosis and not headline else (),
+        quotations=quotation_lines(record.diagnosis) if record.diagnosis else (),
         missing=missing_data(record.diagnosis),
-        headline=headline,
-        other_opinion=agents_line(record) if headline else opinion_text(opinion, with_name=True),
-        model_step="" if over else _model_step(record),
         began=_began(record),
         affected=_affected(data),
         doing="No action was taken." if blocked and not done_line(record) else _doing(record),
@@ -98,6 +110,7 @@ def answers_view(data: IncidentData) -> AnswersView:
         successor=successor,
         links=link_rows(data.alerts),
     )
+    return _with_model_steps(_with_model_opinion(view, record), record)
 
 
 def _of_risk(record: IncidentRecord, risk: Risk) -> AnswersView:
@@ -134,12 +147,43 @@ def _cause(data: IncidentData) -> str:
     return cause_summary(data.record, under_heading=True) or nothing_found
 
 
-def _model_step(record: IncidentRecord) -> str:
-    conclusion = standing.conclusion if (standing := record.standing_investigation) else None
-    is_known = record.label is not None or (record.diagnosis is not None and record.diagnosis.cause is not None)
-    if is_known or conclusion is None or conclusion.outcome != "cannot_tell" or not conclusion.check_next:
-        return ""
-    return f"The model cannot tell what the cause is. It suggests this next step: {conclusion.check_next}"
+def _with_model_opinion(view: AnswersView, record: IncidentRecord) -> AnswersView:
+    if (opinion := record.model_opinion) is None:
+        return view
+    if not opinion.leads:
+        return view.updated({"other_opinion": opinion_with_agreement(opinion)})
+    said = opinion.conclusion
+    return view.updated(
+        {
+            "headline": opinion_title(opinion),
+            "model_label": said.title and f"The model's conclusion, with {said.confidence} confidence",
+            "model_notes": tuple(filter(None, (said.summary, *opinion_notes(opinion)))),
+            "other_opinion": checks_line(record, opinion),
+            "quotations": view.quotations if opinion.found else (),
+        }
+    )
+
+
+def _with_model_steps(view: AnswersView, record: IncidentRecord) -> AnswersView:
+    """Add the model's steps for a person and the reason why it proposes no fix, while a fix is still needed."""
+    standing = record.standing_investigation
+    is_replaced = record.label is not None and (record.model_opinion is None or record.model_opinion.is_replaced)
+    needs_fix = record.incident.ended_at is None and not is_replaced and phase_of(record) != "acting"
+    if not needs_fix or standing is None or standing.conclusion is None:
+        return view
+    steps = standing.conclusion.check_next
+    reason = _why_no_fix(record, standing, standing.conclusion)
+    return view.updated({"no_model_fix": reason, "model_step": steps}) if reason else view
+
+
+def _why_no_fix(record: IncidentRecord, standing: ModelInvestigation, conclusion: Conclusion) -> str:
+    """Say why the model proposes no fix. The result is empty if it proposes one, or has nothing to offer instead."""
+    if standing.fix is not None:
+        proposal = proposal_of(standing)
+        refusal = why_not_requested(record, proposal) if proposal else standing.fix.withheld
+        return refusal and f"The model's fix is not proposed. {text.as_sentence(refusal)}"
+    is_explained_by_checks = not standing.is_decided and bool(record.diagnosis and record.diagnosis.cause)
+    return _WITHOUT_FIX[conclusion.outcome] if conclusion.check_next and not is_explained_by_checks else ""
 
 
 def _began(record: IncidentRecord) -> str:

@@ -14,7 +14,7 @@ from ...domain.questions import Fact, LocalAnswer
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import changed_text
-from ...domain.texts.model_texts import opinion_text
+from ...domain.texts.model_texts import opinion_with_agreement
 from ...domain.texts.wording import one_line
 from ...paging.incident_text import cause_lines
 from ..alerts import latest_by_fingerprint
@@ -123,10 +123,8 @@ def _what_to_do(data: IncidentData) -> str:
         parts.insert(
             0, corrected if is_over else f"{corrected} The following advice is based on the agents' diagnosis."
         )
-    elif not data.is_blind and not (found and found.defect):
-        parts += cause_lines(record, None)
-    if (opinion := record.model_opinion) and opinion.suggested is None:
-        parts.append(opinion_text(opinion))
+    else:
+        parts += _cause_for_advice(data)
     for each in () if is_over else open_suggestions(record)[:1]:
         parts.append(suggestion_text(each))
         # The step may contain a command or a link, and this answer may be posted in Slack.
@@ -137,10 +135,18 @@ def _what_to_do(data: IncidentData) -> str:
     return " ".join(part for part in (*parts, now.obstacle.reason, now.obstacle.remedy, now.warning) if part)
 
 
+def _cause_for_advice(data: IncidentData) -> tuple[str, ...]:
+    """Return the incident's answer. The agents' part is left out if they had no data, or if their fix explains it."""
+    found, opinion = data.record.diagnosis, data.record.model_opinion
+    if data.is_blind or (found and found.defect):
+        return (opinion_with_agreement(opinion),) if opinion else ()
+    return cause_lines(data.record, opinion)
+
+
 def _status(data: IncidentData) -> str:
     now, status = answers_view(data), text.status_words(data.record.incident)
-    cause = correction(data.record) or text.paragraph(*cause_lines(data.record, None))
-    parts = (f"Status: {status}.", now.firing, cause, opinion_text(data.record.model_opinion), now.doing, now.warning)
+    cause = correction(data.record) or text.paragraph(*cause_lines(data.record, data.record.model_opinion))
+    parts = (f"Status: {status}.", now.firing, cause, now.doing, now.warning)
     return " ".join(part for part in parts if part)
 
 
@@ -162,15 +168,18 @@ def _statements(data: IncidentData) -> Iterator[tuple[str, str]]:
 def _overview(data: IncidentData) -> Iterator[str]:
     record, now = data.record, answers_view(data)
     cause = f"{now.what}. {now.obstacle.reason}" if data.is_blind else now.what
-    yield f"Root cause: {cause}"
+    opinion = record.model_opinion
+    if opinion and opinion.leads:
+        yield f"Root cause: {opinion_with_agreement(opinion)}"
+    yield f"Root cause according to the built-in checks: {cause}" if now.headline else f"Root cause: {cause}"
     yield f"Started: {now.began}"
     yield f"Affected: {now.affected}"
     yield f"Action: {now.doing}"
     yield f"Next step: {now.needed or 'Continue in the incident that these alerts were moved to.'}"
     if corrected := correction(record):
         yield corrected
-    if opinion := record.model_opinion:
-        yield f"Root cause: {opinion_text(opinion)}"
+    if opinion and not opinion.leads:
+        yield f"Another opinion on the root cause: {opinion_with_agreement(opinion)}"
     for suggestion in open_suggestions(record):
         yield suggestion_text(suggestion)
 

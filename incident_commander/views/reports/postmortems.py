@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Literal
 
-from ...agents.postmortem import postmortem
+from ...agents.postmortem import postmortem, with_model_title
 from ...domain.base import IncidentId
 from ...domain.record import IncidentRecord
 from ...response.people.versions import POSTMORTEM, PUBLIC_POSTMORTEM, Version, text_of, versions_in
@@ -24,7 +24,8 @@ class Postmortem:
 
     Attributes:
         source: The text to edit.
-        markdown: The text to read: `source`, with a notice if the incident is open.
+        markdown: The text to read: `source`, with a notice if the incident is open. An internal postmortem also has
+            the model's title, which is never stored in it.
     """
 
     source: str
@@ -39,6 +40,7 @@ def postmortem_of(
     """Return a version of the postmortem, by default the newest. Raises NotPossible if there is no such version.
 
     Args:
+        record: The incident's record, as the reader may see it.
         status: The status file, which provides the public names of services. Without it, the public postmortem does not
             name any services.
     """
@@ -51,7 +53,8 @@ def postmortem_of(
         generated = str(written.payload["markdown"])
     versions = versions_in(record.events, PUBLIC_POSTMORTEM if audience == "public" else POSTMORTEM)
     source = text_of(generated, versions, number)
-    shown = with_notice(source) if is_open else source
+    titled = source if audience == "public" else with_model_title(source, record)
+    shown = with_notice(titled) if is_open else titled
     return Postmortem(source, shown, len(versions) if number is None else number, versions)
 
 

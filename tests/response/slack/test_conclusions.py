@@ -8,11 +8,12 @@ from unittest.mock import AsyncMock, patch
 import pytest
 from pydantic import SecretStr
 
+from incident_commander.domain.message_text import MessageText
 from incident_commander.paging.channels import SlackOverHttps
 from incident_commander.response.slack.questions import SlackAsking
 
 from ...api.acting import asked
-from ...conclusions import UNMONITORED, cause, conclude, has_model_text
+from ...conclusions import QUOTED, UNMONITORED, WORDS, cause, conclude, has_model_text
 from ...loopback.slack import BOT_TOKEN, CHANNEL, ts_of
 from ...paging.test_service import breaks
 from ...store.databases import incident
@@ -20,17 +21,14 @@ from .test_escalations import database as database
 from .test_escalations import theirs as theirs
 from .test_questions import PAGE, Questions, asking
 
-SUGGESTS = (
-    "The agents found that checkout is overloaded (82% confidence). "
-    "The model disagrees with the agents. It suggests a bad "
-    "deployment of cart (high confidence)."
-)
+CHECKS = "The built-in checks disagree. They found that checkout is overloaded (82% confidence)."
+SUGGESTS = f"The model suggests a bad deployment of cart (high confidence). {CHECKS}"
 
 
-async def look(database, theirs):
+async def look(database, theirs, *, may_quote=False):
     """Post what is due as a bot, in a process that has just started."""
     bot = SlackOverHttps(None, SecretStr(BOT_TOKEN), CHANNEL, f"{theirs.url}/api")
-    await SlackAsking(database, Questions(), bot, PAGE, pause_seconds=0).look()
+    await SlackAsking(database, Questions(), bot, PAGE, pause_seconds=0, message_text=MessageText(may_quote)).look()
     return [(each["text"], each.get("thread_ts")) for each in theirs.messages[1:]]
 
 
@@ -80,6 +78,8 @@ async def test_a_webhook_posts_in_the_channel_but_only_about_incidents_that_it_h
     await asking(database, Questions(), theirs).look()
     for name, severity in (("inc-1", "high"), ("inc-2", "low")):
         await breaks(database, name, severity)
+    await asking(database, Questions(), theirs).look()
+    for name in ("inc-1", "inc-2"):
         await conclude(database, name, cause())
     await asking(database, Questions(), theirs).look()
     assert [each["text"] for each in theirs.messages] == ["Needs you: Errors of inc-1", SUGGESTS]
@@ -93,3 +93,22 @@ async def test_an_approval_request_is_posted_again_when_the_model_disagrees(data
         await asking(database, AsyncMock(return_value=[request]), theirs).look()
     assert ["The model disagrees." in json.dumps(each) for each in theirs.messages] == [False, True]
     assert [json.loads(each["blocks"][-1]["elements"][0]["value"])["shown"] for each in theirs.messages] == ["", "abc"]
+
+
+async def test_the_models_words_are_posted_only_if_that_is_allowed_and_they_are_plain_prose(database, theirs, posted):
+    await conclude(database, posted, cause(), **WORDS)
+    assert await look(database, theirs) == [(SUGGESTS, ts_of(0))]
+    await conclude(database, posted, cause("search"), **WORDS)
+    assert (await look(database, theirs, may_quote=True))[1][0] == f"{QUOTED} {CHECKS}"
+    await conclude(database, posted, cause("edge"), title="<!channel> edge is down")
+    assert (await look(database, theirs, may_quote=True))[2][0] == SUGGESTS.replace("cart", "edge")
+
+
+async def test_a_request_for_help_begins_with_the_models_answer_which_is_then_not_repeated(database, theirs):
+    await look(database, theirs)
+    await breaks(database, "inc-1")
+    await conclude(database, "inc-1", cause(), **WORDS)
+    assert await look(database, theirs, may_quote=True) == []
+    sections = [each["text"]["text"] for each in theirs.messages[0]["blocks"] if each["type"] == "section"]
+    assert sections[1] == f"*Root cause*\n{QUOTED} The built-in checks disagree."
+    assert sections[2].startswith("*Built-in checks*")

@@ -1,0 +1,147 @@
+"""When a model's conclusion is the incident's answer, and how each view words it."""
+
+import pytest
+
+from incident_commander.agents.postmortem import postmortem
+from incident_commander.api.mcp.answers import explanation_of
+from incident_commander.domain.model_investigation import ModelFix
+from incident_commander.domain.model_opinion import opinion_of
+from incident_commander.domain.model_proposals import proposal_of
+from incident_commander.domain.telemetry import Snapshot
+from incident_commander.views.dashboard.cards import agent_cards
+from incident_commander.views.limited import record_for_messages, record_within
+from incident_commander.views.model.suggestions import suggestions_view
+from incident_commander.views.model.trace import trace_rows
+from incident_commander.views.model_report import model_report, model_text
+from incident_commander.views.pages.incident_data import IncidentData
+from incident_commander.views.pages.now import answers_view
+from incident_commander.views.pages.questions import search
+from incident_commander.views.reports.postmortems import postmortem_of
+from tests.conclusions import COMMAND, QUOTED, SUMMARY, TITLE, WORDS, cause, concluded, has_model_text
+from tests.ui import story
+
+from .test_model_conclusion import CHECKS_DISAGREE, CONFIRMED, model
+from .test_model_investigation import NOW, diagnosis_card, record
+
+POOL = cause(story.DATABASE, "connection_pool_exhaustion")
+CLOSED = {"status": "closed", "ended_at": NOW}
+
+
+def data_of(shown):
+    return IncidentData(story.ID, shown, (), Snapshot(), "needs_you")
+
+
+def page(shown):
+    return answers_view(data_of(shown))
+
+
+@pytest.mark.parametrize(
+    ("found", "confidence", "incident", "leads"),
+    [
+        (cause(), "high", {}, True),
+        (cause(), "medium", {}, True),
+        (cause(), "low", {}, False),
+        ("nothing_wrong", "high", {}, False),
+        ("faulty_alert", "high", {}, False),
+        ("nothing_wrong", "high", CLOSED, True),
+        ("faulty_alert", "low", CLOSED, False),
+        ("nothing_wrong", "high", CLOSED | {"silenced_until": NOW}, False),
+        ("nothing_wrong", "high", CLOSED | {"status": "resolved"}, False),
+    ],
+)
+def test_a_conclusion_is_always_shown_but_leads_only_if_it_is_confident_and_dismisses_no_alert(
+    found, confidence, incident, leads
+):
+    for diagnosis in ((), (CONFIRMED,)):
+        shown = record(*diagnosis, *model(found, confidence=confidence, **WORDS), **incident)
+        answers, card = page(shown), diagnosis_card(agent_cards([shown]))
+        assert (answers.headline == TITLE, TITLE in answers.other_opinion) == (leads, not leads)
+        assert (TITLE in card.finding, TITLE in card.steps[0]) == (leads, not leads)
+        assert explanation_of(shown).model_opinion.leads is leads
+        assert (shown.disagreement is not None) is bool(diagnosis)
+
+
+def test_a_persons_statement_takes_the_lead_from_the_model_unless_it_confirms_the_conclusion():
+    assert not opinion_of(concluded(cause()), story.DIAGNOSIS.cause, is_labelled=True).leads
+    assert opinion_of(concluded(cause()), None, is_labelled=True, confirmed_number=1).leads
+    assert opinion_of(concluded(cause(), number=2), None, is_labelled=True, confirmed_number=1) is None
+
+
+@pytest.mark.parametrize(
+    ("found", "agreement", "needs_approval"),
+    [
+        ((POOL,), "agree", False),
+        ((POOL, cause()), "agree", False),
+        ((cause(story.DATABASE, "disk_full"),), "agree_in_part", False),
+        ((POOL, cause(is_simultaneous=True)), "agree_in_part", False),
+        ((cause(), POOL.updated({"is_simultaneous": True})), "agree_in_part", True),
+        ((cause(link_to=story.DATABASE),), "agree_in_part", True),
+        ((cause(), POOL), "disagree", True),
+    ],
+)
+def test_partial_agreement_does_not_relax_the_need_for_approval(found, agreement, needs_approval):
+    opinion = opinion_of(concluded(*found), story.DIAGNOSIS.cause)
+    assert (opinion.agreement, opinion.disagrees) == (agreement, needs_approval)
+
+
+def test_the_title_leads_over_a_confirmed_cause_and_both_are_shown():
+    shown = record(CONFIRMED, *model(cause(), **WORDS))
+    answers = page(shown)
+    assert (answers.model_label, answers.model_notes) == ("The model's conclusion, with high confidence", (SUMMARY,))
+    assert answers.other_opinion == CHECKS_DISAGREE
+    for question in ("What should I do?", "status"):
+        assert f"{QUOTED} {CHECKS_DISAGREE}" in search(question, data_of(shown)).text
+    printed = model_text(model_report(shown.standing_investigation, "live", story.DIAGNOSIS))
+    assert f"Answer: The model says: {TITLE} (high confidence). {CHECKS_DISAGREE}" in " ".join(printed.split())
+
+
+def test_two_faults_a_link_and_a_continued_conclusion_are_shown_as_such_to_every_reader():
+    faults = POOL, cause("edge", "unknown", link_to="cart", is_simultaneous=True), cause("search")
+    shown = record(CONFIRMED, *model(*faults, number=2, continues=1, **WORDS))
+    both = "2 simultaneous faults: an exhausted connection pool in orders-db and a broken link between cart and edge"
+    continued = "This conclusion continues an earlier investigation by the model."
+    assert page(shown).model_notes == (SUMMARY, f"The model suggests {both}.", continued)
+    limited = page(record_within(shown, ["cart"]))
+    assert (limited.headline, limited.model_notes) == (f"The model suggests {both} (high confidence).", (continued,))
+    suggestions = suggestions_view(shown, NOW)
+    assert suggestions.leads
+    assert suggestions.rows[1].title == "At the same time: a broken link between cart and edge"
+    assert trace_rows(shown, NOW)[0].title.endswith("continuing investigation 1")
+
+
+def test_the_postmortem_is_read_with_the_title_but_is_stored_and_edited_without_it():
+    concluding = model(cause(), title="cart has a <b>*bad*</b> release")
+    written = record(*concluding, **CLOSED)
+    stored = postmortem(written.incident, written.events)
+    shown = record(*concluding, ("postmortem.written", "communication", {"markdown": stored}, 90), **CLOSED)
+    read = postmortem_of(shown, "internal", None)
+    assert r"**The model says: cart has a &lt;b&gt;\*bad\*&lt;/b&gt; release. It suggests a bad" in read.markdown
+    assert read.source == stored == postmortem_of(record_within(shown, ["cart"]), "internal", None).markdown
+    assert "cart has a" not in stored + postmortem_of(shown, "public", None).markdown
+
+
+def test_an_answer_in_slack_quotes_the_model_only_as_a_message_may():
+    shown = record(*model(cause(), **WORDS))
+    off, on = (data_of(record_for_messages(shown, may_quote=each)) for each in (False, True))
+    for question in ("What should I do?", "What is the root cause?", "Is cart healthy?"):
+        assert not has_model_text(search(question, off).model_dump_json())
+    assert QUOTED in search("What should I do?", on).text
+
+
+def test_without_a_proposed_fix_the_page_says_why_and_shows_the_models_steps():
+    def steps(shown):
+        return page(shown).no_model_fix, page(shown).model_step
+
+    fix = ModelFix(plan=story.RAISE_POOL)
+    withheld = fix.updated({"withheld": "No cited metric shows the fault in orders-db."})
+    unfitting = record(*model(cause()))
+    assert ("no available action fits" in steps(unfitting)[0], steps(unfitting)[1]) == (True, f"Run {COMMAND}")
+    assert steps(record(*model(cause(), fix=withheld))) == (
+        f"The model's fix is not proposed. {withheld.withheld}",
+        f"Run {COMMAND}",
+    )
+    plan = proposal_of(concluded(cause(), fix=fix)).plan
+    refused = ("proposal.refused", "policy", {"plan": plan.digest, "fix": "", "reason": "The policy denies it."}, 90)
+    assert steps(record(*model(cause(), fix=fix), refused))[0].endswith("not proposed. The policy denies it.")
+    for shown in (record(*model(cause(), fix=fix)), record(*model(cause()), **CLOSED), record_within(unfitting, ())):
+        assert steps(shown) == ("", "")
