@@ -6,6 +6,7 @@ These commands need write access to the database. They do not use the operator t
 import asyncio
 import contextlib
 import getpass
+import sys
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import TypeVar
 
@@ -16,6 +17,11 @@ from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
 from .exits import exit_on, fail
 
 T = TypeVar("T")
+
+
+def is_interactive() -> bool:
+    """Return whether a person at a terminal can answer questions."""
+    return sys.stdin.isatty() and sys.stderr.isatty()
 
 
 def on_database(what: str, work: Callable[[Database], Awaitable[T]]) -> T:

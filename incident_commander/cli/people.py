@@ -1,6 +1,5 @@
 """`incident-commander people`: manages accounts. It needs write access to the database, and does not use a token."""
 
-import sys
 from collections.abc import Awaitable, Callable
 from typing import Annotated, TypeVar
 
@@ -16,7 +15,7 @@ from ..paging.on_call.subscriptions import revocation_reminder
 from ..paging.personal.losses import AccountChange, ChannelLoss, channel_loss
 from ..paging.routes.routing_file import RoutingError, RoutingFile, load_routing
 from .exits import exit_on
-from .installed import on_database, person
+from .installed import is_interactive, on_database, person
 from .options import By
 
 T = TypeVar("T")
@@ -65,7 +64,7 @@ def _confirmed_loss(name: str, change: AccountChange, *, yes: bool) -> ChannelLo
     """Return the channels that a change takes away. In a terminal, ask first, and exit if the answer is no."""
     routes = _routes()
     loss = _run(lambda accounts: channel_loss(accounts.database, routes, name, change))
-    if loss.before and not yes and _is_interactive():
+    if loss.before and not yes and is_interactive():
         _warn(loss.before)
         typer.confirm("Continue?", abort=True, err=True)
     return loss
@@ -78,10 +77,6 @@ def _routes() -> RoutingFile | None:
     except RoutingError as error:  # a mistake in the routes must not prevent a revocation
         _warn(f"The routes cannot be read, so check for yourself whether this person can still be paged: {error}")
         return None
-
-
-def _is_interactive() -> bool:
-    return sys.stdin.isatty() and sys.stderr.isatty()
 
 
 def _warn(warning: str) -> None:

@@ -87,7 +87,7 @@ async def test_the_command_asks_in_a_terminal_and_always_warns(
         await team.channels.load()
         return result
 
-    monkeypatch.setattr(people, "_is_interactive", lambda: in_terminal)
+    monkeypatch.setattr(people, "is_interactive", lambda: in_terminal)
     if in_terminal:
         declined = await run("n\n")
         assert (declined.exit_code, before in declined.stderr, is_reachable(team)) == (1, True, True)

@@ -58,7 +58,7 @@ def test_options_save_connections_that_survive_a_restore(run, tmp_path, monkeypa
 def test_questions_are_repeated_after_a_failure_and_no_file_is_replaced_unasked(run, tmp_path, prometheus, receiver):
     for name in ("routes.toml", "policy.toml"):
         (tmp_path / name).write_text("mine")
-    answers = (f"{prometheus.url}/other", "", "", prometheus.url, "ana", "s3cret", "", receiver.webhook, "", "y", "")
+    answers = (f"{prometheus.url}/other", "", "", prometheus.url, "ana", "s3cret", receiver.webhook, "", "y", "")
     done = run("init", typed="\n".join(answers) + "\n")
     assert (done.exit_code, "Nothing was saved." in done.stderr, "s3cret" in done.output) == (0, True, False)
     assert "Found 2 services: checkout, orders-db." in done.stdout
@@ -72,7 +72,7 @@ def test_questions_are_repeated_after_a_failure_and_no_file_is_replaced_unasked(
 def test_the_graph_is_printed_for_confirmation_and_written_with_its_reasons(run, tmp_path, monkeypatch, answer, said):
     sources = Sources(every=(Discovered(),), topology=(Discovered(),))
     monkeypatch.setattr("incident_commander.connections.connected_sources", lambda *_: sources)
-    printed = run("init", typed=f"\n\n\n{answer}\n").stdout
+    printed = run("init", typed=f"\n\n{answer}\n").stdout
     assert all(each in printed for each in ("Found 4 services", "Calls: db, cache (assumed).", "your policy", said))
     web = json.loads(run("doctor", "--services", "--json").stdout)["services"][-1]
     assert ("It counts queries." in [each["reason"] for each in web["inferred"]]) == (answer == "n")

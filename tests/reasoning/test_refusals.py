@@ -14,6 +14,7 @@ from incident_commander.reasoning.endpoints.failures import Refused, explained
         (401, "invalid x-api-key", "Check the key in Setup."),
         (400, "Your credit balance is too low to access the Anthropic API.", "Add credit"),
         (429, "You exceeded your current quota, please check your plan and billing details.", "Add credit"),
+        (429, "You exceeded your current quota. RESOURCE_EXHAUSTED", "Wait a minute"),
         (400, "You have reached your specified workspace API usage limits.", "its spend limit"),
         (429, "This request would exceed your organization's rate limit.", "Wait a minute"),
         (529, "Overloaded", "not a problem with your settings"),

@@ -127,8 +127,7 @@ def missing_package(provider: str) -> str:
         return ""
     return (
         f"This model needs the Python package {missing}. Install Incident Commander with the extra `ai`: run "
-        "`scripts/setup server ai` in a checkout, add `[ai]` to your `pip install` command, or build the image "
-        "with `--build-arg EXTRAS=ai`."
+        "`scripts/setup server ai` in a checkout, or add `[ai]` to your `pip install` command."
     )
 
 

@@ -16,6 +16,8 @@ _UNKNOWN_MODEL = re.compile(r"model|deployment", re.I)
 _INVALID_MODEL = re.compile(r"invalid model|model_not_found", re.I)
 _NOT_PULLED = re.compile(r"try pulling it|model \W.+\W not found", re.I)
 _NO_CREDIT = re.compile(r"credit balance|insufficient_quota|exceeded your current quota|billing_error", re.I)
+_RATE_QUOTA = re.compile(r"RESOURCE_EXHAUSTED")
+"""Marks Gemini's rate limit, which otherwise has the same words as OpenAI's exhausted credit."""
 _SPEND_LIMIT = re.compile(r"API usage limits|spend_limit|billing_hard_limit|budget has been exceeded", re.I)
 _REGION = re.compile(r"unsupported_country|country, region, or territory|request not allowed", re.I)
 _FIREWALL = re.compile(r"virtual network|firewall rules|public access is disabled", re.I)
@@ -48,7 +50,8 @@ class Refused(Exception):
     @property
     def is_about_billing(self) -> bool:
         """Whether the account has no credit left or has reached a spend limit, so that a retry does not help."""
-        return self.status == 402 or self.says(_NO_CREDIT) or self.says(_SPEND_LIMIT)
+        has_no_credit = self.says(_NO_CREDIT) and not self.says(_RATE_QUOTA)
+        return self.status == 402 or has_no_credit or self.says(_SPEND_LIMIT)
 
     @property
     def is_about_request(self) -> bool:
