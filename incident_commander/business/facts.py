@@ -118,6 +118,11 @@ class Facts:
         return self.ending == "outage" and self.severity in URGENT
 
     @property
+    def may_have_model_fix(self) -> bool:
+        """Whether a fix that a model proposed may have run. It never runs unless a person approves or orders it."""
+        return self.by_people and self.of_models is not None and self.of_models.has_proposal
+
+    @property
     def recovery_seconds(self) -> float | None:
         """The time from the first alert until the symptoms ended, or None if it is unknown or may still change."""
         if self.ended_at is None or self.alerted_at is None or self.recovered_at is None or self.recovery_unknown:

@@ -8,9 +8,11 @@ from typing import NamedTuple
 from ..domain.event import EventKind
 from ..domain.labels import CauseLabel, StatedFault
 from ..domain.model_investigation import ModelInvestigation, Step
+from ..domain.model_proposals import proposal_of
 from ..domain.stated_faults import Review, concluded_faults, review_of
 from ..domain.usage import Usage
 from ..store.milestones import Milestone
+from .model_fixes import FixResult
 
 MODEL_FACT_EVENTS: tuple[EventKind, ...] = ("model.step", "model.finished", "cause.labelled")
 """The kinds of event with which an incident's facts about models begin. A label can precede the model's conclusion."""
@@ -41,12 +43,14 @@ class ModelWork:
         priced_calls, unpriced_calls: The answered calls with and without a known price. A refused call costs nothing.
         usd: The cost of the priced calls.
         conclusions: The model's conclusions, oldest first.
+        has_proposed: Whether the model proposed a fix.
     """
 
     priced_calls: int = 0
     unpriced_calls: int = 0
     usd: Decimal = Decimal(0)
     conclusions: list[Concluded] = field(default_factory=list)
+    has_proposed: bool = False
 
     def add_call(self, call: Usage) -> None:
         """Add the cost of a call."""
@@ -66,12 +70,19 @@ class ModelFacts:
     Attributes:
         authors: The model that answered last in each investigation, by the number of the investigation.
         labelled_at: The sequence number of the label's event.
+        fixes: The result of each fix that has one, by the number of the investigation that proposed it.
     """
 
     work: dict[ModelKey, ModelWork] = field(default_factory=dict)
     authors: dict[int, ModelKey] = field(default_factory=dict)
     label: CauseLabel | None = None
     labelled_at: int = 0
+    fixes: dict[int, FixResult] = field(default_factory=dict)
+
+    @property
+    def has_proposal(self) -> bool:
+        """Whether any model proposed a fix."""
+        return any(each.has_proposed for each in self.work.values())
 
     def add(self, event: Milestone) -> None:
         """Update the facts with the incident's next event."""
@@ -97,6 +108,10 @@ class ModelFacts:
         judged = seen[-1] if seen else work.conclusions[0]
         return "confirmed" if judged.number == self.label.model_investigation else review_of(judged.faults, self.label)
 
+    def fixes_of(self, model: ModelKey) -> list[FixResult]:
+        """Return the results of the fixes that a model proposed."""
+        return [result for number, result in self.fixes.items() if self.authors.get(number) == model]
+
     def _called(self, number: int, step: Step) -> None:
         for call in step.model_calls:
             key = ModelKey(call.model, call.provenance.source)
@@ -109,3 +124,4 @@ class ModelFacts:
             faults = concluded_faults(done, with_names=True)
             concluded = Concluded(done.number, event.sequence, done.started_at, event.occurred_at, faults)
             self.work[author].conclusions.append(concluded)
+            self.work[author].has_proposed |= proposal_of(done) is not None

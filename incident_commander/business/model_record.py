@@ -1,6 +1,6 @@
-"""Computes the record of each language model: how often it was right, how fast it answered and what it cost."""
+"""Computes each language model's record: how often it was right, whether its fixes held, its speed and its cost."""
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from heapq import nlargest
@@ -12,6 +12,7 @@ from ..domain.times import seconds_between
 from ..domain.usage import Usd
 from .facts import Facts
 from .model_facts import ModelKey, ModelWork
+from .model_fixes import FixResult
 from .usage import nearest_rank
 
 MAX_CORRECTED_INCIDENTS = 20
@@ -24,6 +25,22 @@ class CorrectedIncident(Value):
     id: IncidentId
     title: str
     opened_at: UtcDatetime
+
+
+class ModelFixes(Value):
+    """What became of the fixes that a model proposed. Only approved fixes that have a result are counted.
+
+    Attributes:
+        incidents: The number of incidents in which the model proposed a fix, whether or not it was approved.
+        held: The number of fixes that passed their checks, and whose incident was not reopened.
+        reopened: The number of fixes that passed their checks, but whose incident was reopened.
+        failed: The number of fixes that were refused, failed their checks or were rolled back.
+    """
+
+    incidents: int
+    held: int
+    reopened: int
+    failed: int
 
 
 class AnswerTimes(Value):
@@ -71,6 +88,7 @@ class ModelRecord(Value):
     confirmed: int
     corrected: int
     corrected_incidents: tuple[CorrectedIncident, ...]
+    fixes: ModelFixes
     time_to_answer: AnswerTimes
     cost: ModelCost
 
@@ -79,6 +97,7 @@ class _Investigated(NamedTuple):
     incident: Facts
     work: ModelWork
     review: Review | None
+    fixes: Sequence[FixResult]
 
 
 def model_records(incidents: Iterable[Facts]) -> tuple[ModelRecord, ...]:
@@ -87,7 +106,7 @@ def model_records(incidents: Iterable[Facts]) -> tuple[ModelRecord, ...]:
     for incident in incidents:
         if facts := incident.of_models:
             for key, work in facts.work.items():
-                by_model[key].append(_Investigated(incident, work, facts.review(work)))
+                by_model[key].append(_Investigated(incident, work, facts.review(work), facts.fixes_of(key)))
     records = (_record(key, investigated) for key, investigated in by_model.items())
     return tuple(sorted(records, key=lambda each: (-each.incidents, each.model, each.source)))
 
@@ -106,9 +125,16 @@ def _record(key: ModelKey, investigated: Sequence[_Investigated]) -> ModelRecord
         corrected_incidents=tuple(
             CorrectedIncident(id=each.id, title=each.title, opened_at=each.counted_at) for each in newest
         ),
+        fixes=_fixes(investigated),
         time_to_answer=_answer_times(concluded),
         cost=_cost([each.work for each in investigated]),
     )
+
+
+def _fixes(investigated: Sequence[_Investigated]) -> ModelFixes:
+    results = Counter(result for each in investigated for result in each.fixes)
+    proposed = sum(each.work.has_proposed for each in investigated)
+    return ModelFixes(incidents=proposed, held=results["held"], reopened=results["reopened"], failed=results["failed"])
 
 
 def _answer_times(concluded: Sequence[_Investigated]) -> AnswerTimes:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from heapq import nlargest
+from itertools import islice
 
 from cachetools import LRUCache
 from pydantic import Field
@@ -19,6 +20,7 @@ from ..store.milestones import Milestone
 from ..store.risks import score
 from .facts import Amounts, Bounds, Facts, History
 from .figures import figures, money, risk_figures, total
+from .model_fixes import fix_results
 from .model_record import ModelRecord, model_records
 from .periods import Period
 from .trends import Step, steps_of
@@ -27,6 +29,8 @@ LISTED = 10
 """The maximum length of the lists of the most expensive incidents and of open incidents."""
 Within = tuple[str, ...] | None
 _EVENTS_AT_ONCE = 5000
+_MAX_INCIDENTS_AT_ONCE = 500
+"""How many incidents one query reads the fixes of, so that it stays within the databases' limits on parameters."""
 _MONTH = timedelta(days=30)
 _EVER = datetime(2000, 1, 1, tzinfo=UTC)
 _log = logging.getLogger(__name__)
@@ -127,6 +131,7 @@ class LedgerResults:
         self._database = database
         self._history = History()
         self._read = 0
+        self._fixes_to_read: set[IncidentId] = set()
         self._known = LRUCache[tuple[Period, Within, Amounts], Results](64)
         self._trends = LRUCache[tuple[Period, Within, Amounts, datetime], Trend](32)
         self._lock = asyncio.Lock()
@@ -183,10 +188,29 @@ class LedgerResults:
             for event in events:
                 self._add(event)
             if sum(map(self._history.rescope, scopes)) or events:
-                self._known.clear()
-                self._trends.clear()
+                self._forget_results()
+            changed = (self._history.incidents.get(each.incident_id) for each in scopes)
+            self._fixes_to_read.update(each.id for each in changed if each and each.may_have_model_fix)
             self._read = last
             await asyncio.sleep(0)  # SQLite is read in the event loop
+        while self._fixes_to_read:
+            await self._read_fixes(list(islice(self._fixes_to_read, _MAX_INCIDENTS_AT_ONCE)))
+            await asyncio.sleep(0)
+
+    async def _read_fixes(self, incidents: Sequence[IncidentId]) -> None:
+        """Update the results of the fixes that models proposed in these incidents."""
+        async with self._database.read() as unit:
+            results = await fix_results(unit, incidents)
+        for incident, fixes in results.items():
+            facts = self._history.incidents.get(incident)
+            if facts and facts.of_models and facts.of_models.fixes != fixes:
+                facts.of_models.fixes = fixes
+                self._forget_results()
+        self._fixes_to_read.difference_update(incidents)
+
+    def _forget_results(self) -> None:
+        self._known.clear()
+        self._trends.clear()
 
     def _add(self, event: Milestone) -> None:
         try:

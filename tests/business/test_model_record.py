@@ -93,6 +93,7 @@ def test_every_figure_states_what_it_was_computed_from() -> None:
     assert {name: each.text for name, each in shown.items()} == {
         "Conclusions": "3 of 4",
         "Confirmed by people": "1 of 2",
+        "Fixes that held": "None tried",
         "Time to an answer": "2 min",
         "Cost": "$1.00",
     }

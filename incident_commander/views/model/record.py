@@ -45,7 +45,7 @@ def model_record_row(record: ModelRecord) -> ModelRecordRow:
     return ModelRecordRow(
         model=record.model or "Unnamed model",
         source=record.source,
-        figures=(_concluded(record), _confirmed(record), _time_to_answer(record), _cost(record)),
+        figures=(_concluded(record), _confirmed(record), _fixes(record), _time_to_answer(record), _cost(record)),
         corrected_title=f"Corrected incidents ({f'the newest {listed} of ' * is_cut}{record.corrected:,})",
         corrected=tuple(
             CorrectedRow(title=each.title, href=incident_href(each.id), opened=f"{each.opened_at:%Y-%m-%d %H:%M} UTC")
@@ -71,6 +71,18 @@ def _confirmed(record: ModelRecord) -> RecordFigure:
         return RecordFigure(name=name, text="Not reviewed", note=note, known=False)
     note = f"People reviewed {reviewed:,} of {conclusions}, and corrected {record.corrected:,}."
     return RecordFigure(name=name, text=f"{record.confirmed:,} of {reviewed:,}", note=note)
+
+
+def _fixes(record: ModelRecord) -> RecordFigure:
+    name, fixes = "Fixes that held", record.fixes
+    proposed = f"The model proposed a fix in {fixes.incidents:,} of {text.counted(record.incidents, 'incident')}."
+    if not (tried := fixes.held + fixes.reopened + fixes.failed):
+        return RecordFigure(name=name, text="None tried", note=proposed, known=False)
+    note = (
+        f"Of {tried:,} that people approved, {fixes.failed:,} failed, and {fixes.reopened:,} passed verification "
+        f"before the incident was reopened. {proposed}"
+    )
+    return RecordFigure(name=name, text=f"{fixes.held:,} of {tried:,}", note=note)
 
 
 def _time_to_answer(record: ModelRecord) -> RecordFigure:
