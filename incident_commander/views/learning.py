@@ -121,7 +121,7 @@ def _answers(record: IncidentRecord) -> list[_Answer]:
     has_conclusion = standing is not None and standing.is_decided
     answers = []
     if found and (diagnosed := diagnosed_fault(found)):
-        words = "Confirm the agents' cause" if has_conclusion else "Confirm"
+        words = "Confirm the built-in diagnosis" if has_conclusion else "Confirm"
         answers.append(_Answer(ConfirmButton(text=words, diagnosis=found.content_digest()), (diagnosed,)))
     if standing is None or not has_conclusion:
         return answers

@@ -58,9 +58,14 @@ async def test_confirming_the_model_against_the_agents_teaches_the_weights_and_m
     async with opened(tmp_path) as database:
         learning, memory = Learning(database), LocalMemory(database, "own")
         await investigated(database, concluded(cause()))
-        buttons = label_view(await record_of(database)).buttons
-        assert {each.text for each in buttons} == {"Confirm the model's conclusion", "Confirm the agents' cause"}
-        await learning.confirm_model(ONE, "Ada")
+        view = label_view(await record_of(database))
+        assert [each.text for each in view.buttons] == [
+            "Confirm the model's conclusion",
+            "Confirm the built-in diagnosis",
+        ]
+        assert view.form.service == "orders"
+        await press_first_button(database)
+        assert (await record_of(database)).model_opinion.leads
         assert (await local(learning))[MISLEADING] < shipped_weights()[MISLEADING]
         await memory.remember(remembered(ONE))
         assert (await memory.learned())[0].latest[0].cause == ORDERS
