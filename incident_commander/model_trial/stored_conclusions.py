@@ -115,7 +115,9 @@ def _add_turn(run: _Run, uses: JsonValue, usage: tuple[Usage, ...], *, is_new_qu
     """Add a turn. It replaces the earlier answer to the same question, which must have been rejected."""
     calls = (each for each in uses if isinstance(each, dict)) if isinstance(uses, list) else ()
     answer = next((each.get("input") for each in calls if each.get("name") == ANSWER), None)
-    if run.answers and not is_new_question:
+    # A recording that was continued may not mark where the question about a fix begins.
+    is_choice_of_fix = isinstance(answer, dict) and "action" in answer and "findings" not in answer
+    if run.answers and not is_new_question and not is_choice_of_fix:
         run.answers.pop()
     run.answers.append(answer)
     run.calls.append(usage)
