@@ -160,6 +160,13 @@ class LogsPort(Protocol):
         ...
 
 
+@runtime_checkable
+class RoutineLogsPort(Protocol):
+    async def routine_logs(self, suspect: Suspect, window: Window) -> tuple[LogRecord, ...]:
+        """Return a service's lines other than errors and warnings, which `LogsPort` may not have read."""
+        ...
+
+
 class TracesPort(Protocol):
     async def traces(self, window: Window) -> tuple[Span, ...]:
         """Return a sample of the spans that start inside the window."""
@@ -367,6 +374,7 @@ class Environment:
         accounts: The AWS accounts, one for each region.
         listing: The contents of the resources file, or None if there is no such file.
         queries: The sources that evaluate PromQL, in order of preference.
+        routine_logs: The sources that can read the routine log lines of one service.
         capacities: The sources that can be scanned for risks.
         traits: How incidents in this environment are handled. The value must equal what `traits_of` returns for the
             environment.
@@ -404,6 +412,7 @@ class Environment:
     with_accounts: "Callable[[Environment, frozenset[str]], Environment] | None" = None
     capacities: tuple[CapacityPort, ...] = ()
     listing: Listing | None = None
+    routine_logs: tuple[RoutineLogsPort, ...] = ()
 
 
 class UnknownPracticeRun(Exception):

@@ -153,6 +153,7 @@ class LogRecord:
     Attributes:
         attributes: The other fields as (name, text) pairs, in their original order.
         source: The telemetry source, as in MetricSeries.
+        is_sampled: Whether the source has, or may have, other such lines that were not read.
     """
 
     at: datetime
@@ -161,6 +162,12 @@ class LogRecord:
     message: str
     attributes: tuple[tuple[str, str], ...] = ()
     source: str = ""
+    is_sampled: bool = field(default=False, compare=False)
+
+
+def as_sample(records: Iterable[LogRecord]) -> list[LogRecord]:
+    """Mark log lines as only some of those that their source has."""
+    return [replace(each, is_sampled=True) for each in records]
 
 
 @dataclass(frozen=True, slots=True)
@@ -341,12 +348,14 @@ class Suspect:
         labels: The labels of its alerts, as (name, value) pairs.
         aliases: Its other names and its addresses.
         is_machine: Whether it is a machine that such a service runs on.
+        wants_constants: Whether its constant series should be read too, even if that takes more queries.
     """
 
     service: ServiceName
     labels: tuple[tuple[str, str], ...] = ()
     aliases: tuple[str, ...] = ()
     is_machine: bool = False
+    wants_constants: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -359,6 +368,7 @@ class Details:
     instances: tuple[MetricSeries, ...] = ()
     discovered: tuple[MetricSeries, ...] = ()
     gaps: tuple[Gap, ...] = ()
+    constant: tuple[MetricSeries, ...] = ()
 
     @classmethod
     def of(cls, parts: Sequence["Details"]) -> Self:
@@ -367,6 +377,7 @@ class Details:
             instances=tuple(series for part in parts for series in part.instances),
             discovered=tuple(series for part in parts for series in part.discovered),
             gaps=tuple(dict.fromkeys(gap for part in parts for gap in part.gaps)),
+            constant=tuple(series for part in parts for series in part.constant),
         )
 
 
@@ -564,6 +575,8 @@ class Observations:
         clusters: A current snapshot of each Kubernetes cluster, without secrets.
         accounts: The current state of the AWS resources of the alerting services and their neighbours.
         quiet_days: Some of the same series at the same time yesterday and last week, if the alerts did not fire then.
+        constant: Series that are not in `discovered` because they did not change, such as a setting or the expiry of a
+            certificate. They may have only a few samples. The diagnosis does not use them.
     """
 
     window: Window
@@ -584,6 +597,7 @@ class Observations:
     clusters: tuple[ClusterState, ...] = ()
     quiet_days: tuple[MetricSeries, ...] = ()
     accounts: tuple[AccountState, ...] = ()
+    constant: tuple[MetricSeries, ...] = ()
 
     def provenance_of(self, signal: Signal, service: ServiceName | None = None) -> Provenance:
         """Return the source of one kind of telemetry for a service.

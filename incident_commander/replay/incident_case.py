@@ -14,6 +14,8 @@ from ..domain.labels import CauseLabel
 from ..domain.ports import Environment, SourceUnavailable
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import AlertSignal, Gap, Observations, from_epoch
+from ..response.account_state import for_alerts
+from ..response.details import with_constants
 from ..response.learning.labels import LABEL_EVENTS, labels_in
 from ..response.memory import said_of
 from ..response.observe import has_telemetry, observe, wave_began
@@ -70,6 +72,7 @@ async def incident_case(record: IncidentRecord, environment: Environment, moment
     read = observations.metrics, observations.logs, observations.traces, observations.clusters
     if not (any(read) or _signals(observations)):
         raise NotExportable(_why_nothing(environment, observations))
+    observations = await with_constants(observations, (await for_alerts(environment, alerts)).details)
     return without_any_secret(CaseFolder(_case_alert(observations.alerts[0], alerts), observations, impact, at))
 
 

@@ -33,17 +33,42 @@ async def with_details(observations: Observations, sources: Sequence[DetailsPort
         return observations
     if not (suspects := await asyncio.to_thread(_suspects, observations)):
         return observations
-    onset, whole = observations.onset_hint, observations.window
-    window = Window(start=max(whole.start, onset - AROUND_ONSET), end=min(whole.end, onset + AROUND_ONSET))
-    found = await read_details(sources, suspects, window)
+    found = await read_details(sources, suspects, _around_onset(observations))
     gaps = (*observations.gaps, *found.gaps)
-    seen = replace(observations, instances=found.instances, discovered=found.discovered, gaps=gaps)
+    seen = replace(
+        observations, instances=found.instances, discovered=found.discovered, constant=found.constant, gaps=gaps
+    )
     unreported = tuple(unreported_releases(seen))
     return (
         replace(seen, changes=tuple(sorted((*seen.changes, *unreported), key=lambda each: each.at)))
         if unreported
         else seen
     )
+
+
+async def with_constants(observations: Observations, sources: Sequence[DetailsPort]) -> Observations:
+    """Return the observations with the suspects' constant series. A recorded case cannot query them later."""
+    suspects = await asyncio.to_thread(_suspects, observations) if sources and observations.alerts else []
+    if not suspects:
+        return observations
+    wanted = [replace(each, wants_constants=True) for each in suspects]
+    found = await read_details(sources, wanted, _around_onset(observations))
+    return replace(observations, constant=found.constant, gaps=tuple(dict.fromkeys((*observations.gaps, *found.gaps))))
+
+
+def suspect_named(name: ServiceName, seen: Observations) -> Suspect:
+    """Describe a service or a machine, so that a source can find its telemetry."""
+    service = next((each for each in seen.topology.services if each.name == name), None)
+    machine = next((each for each in seen.topology.machines if each.name == name), None)
+    if machine is not None and service is None:
+        return Suspect(name, aliases=machine.aliases, is_machine=True)
+    labels = tuple(label for alert in seen.alerts if alert.service == name for label in alert.labels)
+    return Suspect(name, labels, service.aliases if service else ())
+
+
+def _around_onset(seen: Observations) -> Window:
+    onset, whole = seen.onset_hint, seen.window
+    return Window(start=max(whole.start, onset - AROUND_ONSET), end=min(whole.end, onset + AROUND_ONSET))
 
 
 def _suspects(seen: Observations) -> list[Suspect]:

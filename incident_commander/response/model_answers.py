@@ -5,6 +5,7 @@ import contextlib
 import logging
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ..agents.case import Case
@@ -96,7 +97,8 @@ class ModelAnswers:
                     services = [name for name in names if inquiry.within is None or name.lower() in inquiry.within]
                     inquiry = replace(inquiry, services=services)
                     within = None if inquiry.within is None else services
-                    tools = tools_for(case, environment, overview.onset, within)
+                    screen = partial(screened, self._investigations.guard, asked)
+                    tools = tools_for(case, environment, overview.onset, within, screen=screen)
                     answerer = replace(answerer, tools=tools if services else ())
             if case is not None and inquiry.within is None:
                 known = await stack.enter_async_context(investigator.knowledge.about(asked, case.alerts))

@@ -110,7 +110,7 @@ class ModelInvestigations:
         await write("model.started", begun.model_dump(mode="json"))
         if any(each.service is not None for each in checks):
             await note(Step(kind="call", title="A guardrail checked the alerts and changes", usage=tuple(checks)))
-        tools = tools_for(case, environment, overview.onset)
+        tools = tools_for(case, environment, overview.onset, screen=partial(screened, self.guard, asked))
         investigator = self.investigator.continuing([*map(answered_question, earlier)], happened)
         list_fixes = partial(self._possible_fixes, case, environment)
         done = compared(await investigator.investigate(asked, overview, tools, case.alerts, note, list_fixes), found)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from ..domain.ports import SourceUnavailable
-from ..domain.telemetry import Gap, Incomplete, LogRecord, Window
+from ..domain.telemetry import Gap, Incomplete, LogRecord, Window, as_sample
 from .json_api import ApiError
 from .ttl_cache import TtlCache
 
@@ -106,7 +106,7 @@ class LogPages(ABC, Generic[C]):
         else:
             reason = f"{self.name} has more lines with errors or warnings; the newest {len(records):,} were read"
             gaps.append(self._gap(reason, self._narrower))
-        found = sorted(records, key=lambda record: record.at)
+        found = sorted(records if cursor is None else as_sample(records), key=lambda record: record.at)
         return Incomplete(found, dict.fromkeys(gaps)) if gaps else tuple(found)
 
     def _gap(self, reason: str, remedy: str) -> Gap:

@@ -18,6 +18,7 @@ from ..domain.ports import (
     NamesPort,
     Policy,
     QueryPort,
+    RoutineLogsPort,
     SourceUnavailable,
     TopologyPort,
     TracesPort,
@@ -102,6 +103,7 @@ class Sources:
             clusters=self.clusters,
             details=tuple(source for source in self.every if isinstance(source, DetailsPort)),
             queries=tuple(source for source in self.every if isinstance(source, QueryPort)),
+            routine_logs=tuple(source for source in self.every if isinstance(source, RoutineLogsPort)),
             capacities=tuple(source for source in self.every if isinstance(source, CapacityPort)),
         )
         knows_names = topology is not None and any(isinstance(source, NamesPort) for source in self.topology)

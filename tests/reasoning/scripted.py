@@ -22,7 +22,9 @@ class Sent:
     def lines(self, section: str) -> list[str]:
         """The lines of the blocks whose name starts with `section`."""
         blocks = re.findall(rf'<data name="{re.escape(section)}[^"]*">\n(.*?)\n</data>', self.text, re.DOTALL)
-        return [line for block in blocks for line in block.split("\n") if not line.endswith("were left out]")]
+        return [
+            line for block in blocks for line in block.split("\n") if not re.fullmatch(r"\[.*\]|.* left out\]", line)
+        ]
 
 
 Script = Callable[[Sent], ToolUse | str]

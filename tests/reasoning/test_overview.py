@@ -40,7 +40,7 @@ def test_every_component_is_listed_with_its_state_and_its_calls():
         "gateway (edge): alerting, changed metrics, rising errors; calls checkout, search",
         "checkout (api): changed metrics; calls core-db",
         "core-db (database): rising errors",
-        "search (api): no change seen",
+        "search (api): no change seen in its metrics or traces",
     ]
 
 
@@ -156,8 +156,8 @@ def test_what_is_not_monitored_or_could_not_be_read_is_listed():
     metrics = tuple(each for each in SEEN.metrics if each.service != DATABASE)
     gap = Gap(signal="traces", reason="Tempo did not answer.", remedy="Start it.")
     assert lines_of("not monitored", replace(SEEN, metrics=metrics, gaps=(gap,))) == [
-        "There are no metrics of core-db.",
-        "There are no log lines of checkout, search.",
+        "No metrics were collected from core-db.",
+        "No logs were collected from checkout, search.",
         "traces: Tempo did not answer.",
     ]
 

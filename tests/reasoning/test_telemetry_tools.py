@@ -71,9 +71,13 @@ def two_teams():
 TWO_TEAMS = two_teams()
 
 
-async def read(name, seen=SEEN, within=None, **arguments):
+async def section(name, seen=SEEN, within=None, **arguments):
     (tool,) = (each for each in telemetry_tools(seen, OVERVIEW.onset, within) if each.name == name)
-    return (await tool.run(arguments)).lines
+    return await tool.run(arguments)
+
+
+async def read(name, seen=SEEN, within=None, **arguments):
+    return (await section(name, seen, within, **arguments)).lines
 
 
 def components(lines):
@@ -174,13 +178,13 @@ async def test_an_aws_resource_is_read_with_the_shared_resources_that_it_uses():
 
 
 async def test_a_tool_says_how_many_metrics_objects_or_diff_lines_it_left_out():
-    assert (await read("read_metric"))[-1] == "[18 more metrics were left out]"
+    assert "18 more metrics were left out" in (await section("read_metric")).notes
 
     cluster = ClusterShop()
     for _ in range(3):
         cluster.roll_out("cart")
-    pods = await read("read_cluster_objects", cluster.observations(), component="cart", kind="Pod")
-    assert pods[-1] == "[2 more objects were left out]"
+    pods = await section("read_cluster_objects", cluster.observations(), component="cart", kind="Pod")
+    assert pods.notes == ["2 more objects were left out"]
 
     seen = replace(SEEN, changes=(UNASSIGNED.updated({"detail": "\n".join(f"+line {n}" for n in range(40))}),))
     assert (await read("read_changes", seen))[-1] == "-: [15 more lines were left out]"
@@ -205,7 +209,8 @@ async def test_a_long_result_is_cut_and_says_so(name):
     turns = iter([ToolUse(name=name, input={"kind": "Pod"}), undecided()])
     done, _ = await investigated(lambda sent: next(turns), tools=telemetry_tools(seen, OVERVIEW.onset))
     (result,) = (step.text for step in done.steps if step.kind == "tool")
-    *shown, note = result.splitlines()[1:-1]
+    shown = [line for line in result.splitlines()[1:-1] if not line.startswith("[")]
+    note = [line for line in result.splitlines() if line.startswith("[")][-1]
     assert len(result.encode()) <= MOST_RESULT_BYTES
     assert note.endswith(" were left out]")
     if name not in ("read_metric", "read_cluster_objects"):

@@ -23,6 +23,7 @@ from ...reasoning.investigation.overview import Overview
 from ...reasoning.investigation.query_tool import Query
 from ...reasoning.investigation.runbooks.search import Search
 from ...reasoning.investigation.sizing import MOST_OPENING_BYTES, MOST_RESULT_BYTES
+from ...reasoning.investigation.source_queries import QueryBudget
 from ...reasoning.investigation.team_knowledge import Knowledge, TeamKnowledge
 from ...reasoning.investigation.telemetry_tools import READERS
 from ...reasoning.masking import Masks
@@ -47,6 +48,7 @@ class _Reading:
     case: Case
     overview: Overview
     masks: Masks = field(default_factory=Masks)
+    budget: QueryBudget = field(default_factory=QueryBudget)
     at: float = field(default_factory=time.monotonic)
 
     def shown(self, sections: Sequence[Section], most_bytes: int) -> str:
@@ -87,7 +89,7 @@ class Investigating:
                 key,
                 inspect.Parameter.KEYWORD_ONLY,
                 default=inspect.Parameter.empty if each.is_required() else each.default,
-                annotation=Annotated[str, each],
+                annotation=Annotated[each.annotation, each],
             )
             for key, each in form.model_fields.items()
         )
@@ -98,7 +100,8 @@ class Investigating:
     async def _run(self, reading: _Reading, name: str, arguments: JsonObject) -> str:
         runbooks = (await self._knowledge(reading)).tools if name == "search_runbooks" else ()
         async with self._assistance.live() as live:
-            offered = {each.name: each for each in (*tools_for(reading.case, live, reading.overview.onset), *runbooks)}
+            tools = tools_for(reading.case, live, reading.overview.onset, budget=reading.budget)
+            offered = {each.name: each for each in (*tools, *runbooks)}
             if name not in offered:
                 raise ToolError(f"There is no data for {name}, because its source is not connected or was empty.")
             if not (tool := offered[name]).is_external:

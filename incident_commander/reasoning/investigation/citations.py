@@ -4,6 +4,7 @@ import html
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from decimal import Decimal
 
 from ...domain.base import ServiceName
 from ...domain.model_investigation import Citation
@@ -23,7 +24,16 @@ _NO_VALUE = re.compile(
 """Matches numbers that need not appear in the data, such as p99, 5xx or an estimate like "about 5 minutes"."""
 _PORT = re.compile(r"\d:(\d{3,5})\b")
 _OMISSION = re.compile(r" ?\[?(?:\.\.\.|…)\]? ?")
+_HOST = re.compile(r"((?:\d+\.){3}\d+):\d")
+_CLOCK_TIME = re.compile(r"(?=(?<!\d)([0-2]\d:[0-5]\d:[0-5]\d)(?!\d))")
+"""Matches a time of day, also after a date or before a fraction, as in `28/Dec/2026:08:59:13.120`."""
+_WITH_UNIT = re.compile(r"(?<![\d.,:])(\d[\d,]*(?:\.\d+)?) ?(%|percent\b|ms\b|milliseconds\b|s\b|seconds?\b)")
 _CUT_NOTE_BYTES = 40
+_CUT = "... [cut]"
+_EXCERPT_LENGTH, _MAX_EXCERPTS = 160, 2
+"""A long line that was searched keeps this many characters around each of this many matches."""
+_NOTES_SHARE = 3
+"""The notes of a section get at most one part in this many of its room."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +49,8 @@ class Section:
         is_citable: Whether the model may cite the lines. This is false for mere context, such as a person's question.
         prefix: A regular expression for the text that was added to the start of each line, such as a timestamp. The
             added text is not evidence.
+        notes: What is missing from the lines, or how to read them. Notes come first, and are not evidence.
+        focus: The words that were searched for, in lower case. A line that is shortened keeps the parts with them.
     """
 
     name: str
@@ -49,6 +61,14 @@ class Section:
     is_citable: bool = True
     prefix: str = ""
     most_lines: int = MOST_LINES
+    notes: Sequence[str] = ()
+    focus: Sequence[str] = ()
+
+
+class Note(str):
+    """A remark among the lines of a tool's result, which belongs in the `notes` of its section."""
+
+    __slots__ = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,19 +97,19 @@ class Shown:
 
         Space that short sections do not need is given to the longer sections.
         """
-        given = [each for each in sections if each.lines]
+        given = [each for each in sections if each.lines or each.notes]
         masked = [self._masked(each) for each in given]
         blocks: dict[int, str] = {}
         shortest_first = sorted(range(len(masked)), key=lambda index: sum(map(len, masked[index].lines)))
         for done, index in enumerate(shortest_first):
             section = _fitted(masked[index], most_bytes // (len(masked) - done))
-            if section.lines:
-                self._sections.append(section)
+            if section.lines or section.notes:
+                self._sections += [section, Section(section.name, section.notes, is_evidence=False, echo=section.echo)]
                 left_out = (
                     len(masked[index].lines) - len(section.lines) + max(0, len(given[index].lines) - section.most_lines)
                 )
                 note = [f"[{left_out} more lines were left out]"] if left_out else []
-                blocks[index] = marked(section.name, "\n".join((*section.lines, *note)))
+                blocks[index] = marked(section.name, "\n".join((*section.notes, *section.lines, *note)))
                 most_bytes -= len(blocks[index].encode()) + 1
         return "\n".join(block for _, block in sorted(blocks.items()))
 
@@ -104,11 +124,11 @@ class Shown:
             quote: self._cite(quote) for quote in quotes if len(_OMISSION.sub("", _plain(quote))) >= SHORTEST_QUOTE
         }
         read = "\n".join(line for section in self._sections for line in section.lines)
-        known, plain = figures(read) | frozenset(_PORT.findall(read)), _plain(read)
+        plain = _plain(read)
         invented = (
             *(quote for quote, cited in found.items() if cited is None),
             *(words for words in _QUOTED.findall(statement) if not any(each in plain for each in _readings(words))),
-            *sorted(figure for figure in figures(_NO_VALUE.sub("", statement)) if not _is_among(figure, known)),
+            *_unknown_figures(statement, read),
         )
         valid = [cited for cited in found.values() if cited is not None]
         return Checked(
@@ -127,8 +147,10 @@ class Shown:
         """Mask a section before it is shortened, because a partial secret would not be recognised."""
         whole = (line[: 20 * LONGEST_LINE] for line in section.lines[: section.most_lines])
         text = self.masks.hide("\n".join(line.replace("\n", " ") if section.is_by_service else line for line in whole))
-        lines = [_shortened(printable(line), LONGEST_LINE) for line in text.split("\n") if line.strip()]
-        return replace(section, name=self.masks.hide(section.name), lines=lines)
+        lines = [_focused(printable(line), section.focus) for line in text.split("\n") if line.strip()]
+        notes = (printable(self.masks.hide(each)).replace("\n", " ") for each in section.notes)
+        bracketed = [f"[{_shortened(each, LONGEST_LINE // 2)}]" for each in notes]
+        return replace(section, name=self.masks.hide(section.name), lines=lines, notes=bracketed)
 
     def _cite(self, quote: str) -> tuple[Citation, bool] | None:
         """Return a quotation's citation and whether it is evidence, or None if the model never saw the quoted text."""
@@ -167,21 +189,50 @@ def _goes_beyond(prefix: str, quotation: re.Pattern[str], line: str) -> bool:
 
 
 def _fitted(section: Section, most_bytes: int) -> Section:
-    left = most_bytes - len(marked(section.name, "").encode()) - _CUT_NOTE_BYTES * (len(section.lines) > 1)
+    left = most_bytes - len(marked(section.name, "").encode()) - _CUT_NOTE_BYTES * bool(section.lines)
+    spare = left - sum(map(_size, section.lines))
+    notes = _first_lines(section.notes, max(left // _NOTES_SHARE, spare))
+    return replace(section, notes=notes, lines=_first_lines(section.lines, left - sum(map(_size, notes))))
+
+
+def _first_lines(lines: Sequence[str], most_bytes: int) -> list[str]:
+    """Return the lines that fit. If not even the first one does, return its beginning."""
     kept: list[str] = []
-    for line in section.lines:
-        size = len(html.escape(line, quote=False).encode()) + 1
-        if size > left:
-            if not kept and (part := left * len(line) // size - 4) >= SHORTEST_QUOTE:
-                kept.append(_shortened(line, part))
+    for line in lines:
+        if _size(line) > most_bytes:
+            length = most_bytes - len(_CUT) - 1
+            while not kept and length >= SHORTEST_QUOTE:
+                if _size(part := _shortened(line, length)) <= most_bytes:
+                    return [part]
+                length = length * most_bytes // _size(part)
             break
         kept.append(line)
-        left -= size
-    return replace(section, lines=kept)
+        most_bytes -= _size(line)
+    return kept
+
+
+def _size(line: str) -> int:
+    return len(html.escape(line, quote=False).encode()) + 1
 
 
 def _shortened(line: str, longest: int) -> str:
-    return line if len(line) <= longest else f"{line[:longest]}..."
+    return line if len(line) <= longest else f"{line[:longest]}{_CUT}"
+
+
+def _focused(line: str, words: Sequence[str]) -> str:
+    """Shorten a line to `LONGEST_LINE`. If that would lose a word that was searched for, keep the text around it."""
+    head = LONGEST_LINE - _MAX_EXCERPTS * _EXCERPT_LENGTH
+    matches = (re.search(re.escape(word), line, re.IGNORECASE) for word in words)
+    late = sorted(match.span() for match in matches if match and match.end() > head)
+    if len(line) <= LONGEST_LINE or all(stop <= LONGEST_LINE - _EXCERPT_LENGTH for _, stop in late):
+        return _shortened(line, LONGEST_LINE)
+    text, end = line[:head], head
+    for start, stop in late:
+        if stop > end and len(text) < LONGEST_LINE:
+            begin = max(end, start - _EXCERPT_LENGTH // 4)
+            gap, end = " ... " if begin > end else "", max(stop, start + _EXCERPT_LENGTH)
+            text += gap + line[begin:end]
+    return text + _CUT * (end < len(line))
 
 
 def _readings(quote: str) -> list[str]:
@@ -192,6 +243,29 @@ def _readings(quote: str) -> list[str]:
 def _plain(text: str) -> str:
     """Normalise a text by removing the differences that copying introduces: case, spacing and quotation marks."""
     return " ".join(text.casefold().replace("“", '"').replace("”", '"').split()).strip("\"'`.,… ")
+
+
+def _unknown_figures(statement: str, read: str) -> list[str]:
+    """Return the numbers of a statement that the data does not have, not even in another unit."""
+    known = figures(read).union(*(each.findall(read) for each in (_PORT, _HOST, _CLOCK_TIME)))
+    known |= {each[1:] for each in known if each.startswith("0") and ":" in each}
+    converted = {
+        figure.replace(",", "") for figure, unit in _WITH_UNIT.findall(statement) if _is_converted(figure, unit, read)
+    }
+    return sorted(each for each in figures(_NO_VALUE.sub("", statement)) - converted if not _is_among(each, known))
+
+
+def _is_converted(figure: str, unit: str, read: str) -> bool:
+    """Return whether a percentage is in the data as a fraction, or a duration in the other of seconds and ms."""
+    figure = figure.replace(",", "")
+    if unit in ("%", "percent"):
+        factor, sources = Decimal(100), re.findall(r"(?<![\d.])0\.\d+(?![\d.]*\d| ?(?:%|m?s\b|/s))", read)
+    else:
+        is_ms = unit.startswith("m")
+        others = (each for each, own in _WITH_UNIT.findall(read) if own[0] == ("s" if is_ms else "m"))
+        factor, sources = Decimal(1000) if is_ms else Decimal("0.001"), [each.replace(",", "") for each in others]
+    precision = Decimal(10) ** -len(figure.partition(".")[2])
+    return any(2 * abs(Decimal(each) * factor - Decimal(figure)) <= precision for each in sources)
 
 
 def _is_among(figure: str, known: frozenset[str]) -> bool:

@@ -1,17 +1,33 @@
 """Groups log lines by their template, and counts each group before and since the onset of an incident."""
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from ...analysis.logs.patterns import templates_of
-from ...domain.telemetry import LogRecord, Observations
+from ...domain.base import ServiceName
+from ...domain.telemetry import LogRecord, Observations, Window, from_epoch
+from ...domain.texts.secret_patterns import without_secrets
 
 PREFIX = r"\S+ \w+ \([^)]*\) "
 """Matches the component, the level and the counts in front of a message."""
+MIN_QUIET = timedelta(seconds=60)
+"""The shortest silence that separates two episodes."""
 _MUCH_MORE = 2
+_MIN_RISEN_LINES = 3
+"""A message that was there before has not risen unless it has appeared this often since."""
+_MIN_MISSING_LINES = 5
+"""A message has stopped only if this many lines of it were expected. Fewer may be missing by chance."""
+_MIN_BURST_LINES, _MIN_BURST_DURATION = 10, timedelta(seconds=30)
+"""An episode has at least this many lines and lasts this long. A single event can write many lines at once."""
+_MIN_MISSED_BEATS = 10
+"""A burst has ended if the silence after it is this many times the mean interval between its lines."""
+_MAX_EPISODES = 2
+"""More bursts than this are a habit of the component, as are bursts that have only a minority of the earlier lines."""
 _LONGEST_STACK = 300
+_MAX_MATCHED_LINES = 3
+"""The number of lines of a stack trace that are added to it because they match a search."""
 _STATUS = re.compile(r'(?:" |status\W{1,3})([1-5]\d\d)\b')
 """Matches an HTTP status, which a template treats like any other number."""
 
@@ -21,13 +37,23 @@ class LogGroup:
     """Similar lines of one component, oldest first.
 
     Attributes:
-        expected: The number of lines that the earlier rate predicts since the onset. It is None if the component has no
-            earlier line at all, in which case its earlier log may not have been read.
+        before: The number of lines before the onset.
+        earlier: Those of them that belong to bursts which had ended by the onset.
+        expected: The number of lines that the rate outside those bursts predicts since the onset. It is None if the
+            component has no earlier line at all, in which case its earlier log may not have been read.
+        was_regular: Whether the lines appeared during most of the time before the onset.
     """
 
     lines: Sequence[LogRecord]
     before: int
+    earlier: Sequence[LogRecord]
     expected: float | None
+    was_regular: bool
+
+    @property
+    def service(self) -> ServiceName:
+        """The component that wrote the lines."""
+        return self.lines[0].service
 
     @property
     def since(self) -> int:
@@ -35,20 +61,59 @@ class LogGroup:
         return len(self.lines) - self.before
 
     @property
+    def usual(self) -> int:
+        """The number of lines before the onset that belong to no earlier episode."""
+        return self.before - len(self.earlier)
+
+    @property
+    def began(self) -> datetime:
+        """The time of the first line after all earlier episodes. If there is none, it is that of the last line."""
+        later = (each.at for each in self.lines if not self.earlier or each.at > self.earlier[-1].at)
+        return next(later, self.lines[-1].at)
+
+    @property
     def is_bad(self) -> bool:
         """Whether the lines are warnings or errors."""
-        return self.lines[-1].level in ("WARN", "ERROR", "FATAL")
+        return is_complaint(self.lines[-1])
+
+    @property
+    def is_sampled(self) -> bool:
+        """Whether the source has more such lines than were read, or may have."""
+        return any(each.is_sampled for each in self.lines)
 
     @property
     def has_risen(self) -> bool:
         """Whether the lines are new, or much more frequent than before."""
-        return self.since > _MUCH_MORE * (self.expected or 0)
+        return self.since > _MUCH_MORE * (self.expected or 0) and (not self.usual or self.since >= _MIN_RISEN_LINES)
 
-    def __str__(self) -> str:
+    @property
+    def has_stopped(self) -> bool:
+        """Whether the lines were regular until about the onset, and have not appeared since."""
+        return not self.since and self.was_regular and (self.expected or 0) >= _MIN_MISSING_LINES
+
+    def text(self, words: Sequence[str] = (), clock: str = "%H:%M:%S") -> str:
+        """Return the counts and the newest line, with the parts of its stack trace that contain `words`.
+
+        Args:
+            clock: The format of the times.
+        """
         first, last = self.lines[0], self.lines[-1]
         before = "no earlier log" if self.expected is None else f"{self.before} before"
-        times = f"{first.at:%H:%M:%S}" + (f" to {last.at:%H:%M:%S}" if last is not first else "")
-        return f"{last.service}: {last.level} ({before}, {self.since} since; {times}) {text_of(last)}"
+        times = f"{first.at:{clock}}" + (f" to {last.at:{clock}}" if last is not first else "")
+        if self.earlier:
+            share = len(self.earlier) if self.usual else "all"
+            before += f", {share} in an earlier episode that ended at {self.earlier[-1].at:{clock}}"
+            times += f", again from {self.began:{clock}}" if self.since else ""
+        counts = f"{'in a sample: ' if self.is_sampled else ''}{before}, {self.since} since"
+        return f"{last.service}: {last.level} ({counts}; {times}) {text_of(last, words)}"
+
+    def __str__(self) -> str:
+        return self.text()
+
+
+def is_complaint(line: LogRecord) -> bool:
+    """Return whether a line is a warning or an error."""
+    return line.level in ("WARN", "ERROR", "FATAL")
 
 
 def log_groups(
@@ -61,25 +126,65 @@ def log_groups(
         begins.setdefault(line.service, line.at)
         if is_wanted(line):
             alike.setdefault((line.service, line.level, template, *_STATUS.findall(line.message)[:1]), []).append(line)
-    groups = []
-    for lines in alike.values():
-        before, begin = sum(each.at < onset for each in lines), begins[lines[0].service]
-        expected = before * ((seen.window.end - onset) / (onset - begin)) if begin < onset else None
-        groups.append(LogGroup(lines, before, expected))
+    measured = (from_epoch(each.timestamps[0]) for each in seen.metrics if each.timestamps.size)
+    observed = Window(start=min((onset, *begins.values(), *measured)), end=seen.window.end)
     return sorted(
-        groups,
-        key=lambda each: (not each.has_risen, not each.since, not each.is_bad, each.before > 0, each.lines[0].at),
+        (_group(lines, begins[lines[0].service], onset, observed) for lines in alike.values()),
+        key=lambda each: (not each.has_risen, not each.since, not each.is_bad, each.usual > 0, each.began),
     )
 
 
-def text_of(line: LogRecord) -> str:
-    """Return a message and its fields on one line. A stack trace is reduced to where it ends and its last cause."""
+def text_of(line: LogRecord, words: Sequence[str] = ()) -> str:
+    """Return a message and its fields on one line.
+
+    A long stack trace is reduced to where it ends, its last cause, and its first lines that contain one of `words`.
+    """
     first, *stack = line.message.strip().splitlines() or [""]
     if sum(map(len, stack)) > _LONGEST_STACK:
-        cause = next(
-            (each for each in reversed(stack) if each[:1].strip() and each not in first and each[-1] != ":"), ""
-        )
-        frames = [each for each in stack if each.lstrip().startswith('File "')][-2:] or stack[:1]
-        stack = ["...", *frames, cause]
+        # Secrets are removed before lines are, because a part of a private key would not be recognised.
+        first, *stack = without_secrets(line.message).strip().splitlines()
+        stack = ["...", *_essence(first, stack, words)]
     fields = (f"{name}={value}" for name, value in line.attributes if value not in line.message)
     return " ".join(" ".join((first, *stack, *fields)).split())
+
+
+def _essence(first: str, stack: Sequence[str], words: Sequence[str]) -> list[str]:
+    cause = next((each for each in reversed(stack) if each[:1].strip() and each not in first and each[-1] != ":"), "")
+    frames = [each for each in stack if each.lstrip().startswith('File "')][-2:] or stack[:1]
+    matches = {each: sum(word in each.casefold() for word in words) for each in stack}
+    best = sorted((each for each in matches if matches[each]), key=lambda each: -matches[each])
+    return [*dict.fromkeys((*best[:_MAX_MATCHED_LINES], *frames, cause))]
+
+
+def _group(lines: Sequence[LogRecord], log_begins: datetime, onset: datetime, observed: Window) -> LogGroup:
+    before = sum(each.at < onset for each in lines)
+    if not before:
+        return LogGroup(lines, 0, (), 0.0 if log_begins < onset else None, was_regular=False)
+    baseline = onset - log_begins
+    # What lasts for most of the time is normal. A log of errors alone begins with its first error, however late.
+    longest = (onset - observed.start if is_complaint(lines[0]) else baseline) / 2
+    bursts = [each for each in _ended_bursts(lines, observed.end) if each[-1].at < onset - MIN_QUIET / 2]
+    is_brief = len(bursts) <= _MAX_EPISODES and sum(map(_duration, bursts), timedelta()) < longest
+    stands_out = is_brief and 2 * sum(map(len, bursts)) > before
+    earlier = [line for each in bursts for line in each] if stands_out else []
+    expected = (before - len(earlier)) * ((observed.end - onset) / baseline)
+    return LogGroup(lines, before, earlier, expected, was_regular=_duration(lines[:before]) >= baseline / 2)
+
+
+def _ended_bursts(lines: Sequence[LogRecord], end: datetime) -> Iterator[Sequence[LogRecord]]:
+    """Yield the dense runs of lines that are followed by a clear silence. A silence in a sample proves nothing."""
+    if any(each.is_sampled for each in lines):
+        return
+    start = 0
+    for index, line in enumerate(lines, 1):
+        silence = (lines[index].at if index < len(lines) else end) - line.at
+        if silence <= MIN_QUIET:
+            continue
+        run, start = lines[start:index], index
+        is_dense = len(run) >= _MIN_BURST_LINES and _duration(run) >= _MIN_BURST_DURATION
+        if is_dense and silence > _MIN_MISSED_BEATS * _duration(run) / len(run):
+            yield run
+
+
+def _duration(lines: Sequence[LogRecord]) -> timedelta:
+    return lines[-1].at - lines[0].at

@@ -8,6 +8,7 @@ from pydantic import JsonValue
 
 from ...domain.account import AccountState, Resource
 from ...domain.cluster import ClusterState, Event, Object, Pod, service_name
+from .citations import Note
 
 _BOOKKEEPING = frozenset(("uid", "resourceVersion", "managedFields", "ownerReferences", "generation", "namespace"))
 _MOST_ALIKE = 2
@@ -69,7 +70,7 @@ def _lines_of_kind(kind: str, objects: Iterable[tuple[str, Object]], matches: Te
             yield from _object_lines(service, kind, each, matches)
     left_out = sum(max(0, count - _MOST_ALIKE) for count in counts.values())
     if left_out and kind != Event.kind:
-        yield f"[{left_out} more objects were left out]"
+        yield Note(f"{left_out} more objects were left out")
 
 
 def _event_line(service: str, event: Event) -> str:

@@ -50,7 +50,11 @@ def compared_operations(spans: Iterable[Span], onset: datetime) -> list[Compared
 
 
 def _outcome(spans: Sequence[Span]) -> str:
-    return f"{_failures(spans)} of {len(spans)} failed, median {_median_ms(spans):.0f} ms" if spans else "no request"
+    return (
+        f"{_failures(spans)} of {len(spans)} failed, median {_median_ms(spans):.0f} ms"
+        if spans
+        else "none in the sample"
+    )
 
 
 def _failures(spans: Sequence[Span]) -> int:

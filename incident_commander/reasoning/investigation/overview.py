@@ -1,37 +1,41 @@
 """Writes the overview of an incident that a model reads first. It states observations, and not the rules' verdict."""
 
 import re
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
-from datetime import datetime, timedelta
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime
 
 from ...analysis.call_graph import CallGraph
 from ...analysis.changes.in_effect import changes_in_effect
 from ...analysis.root_cause.alerts import ReadAlert
-from ...analysis.root_cause.reading import MAX_ALERT_DELAY_SECONDS, IncidentReading
+from ...analysis.root_cause.reading import IncidentReading
 from ...analysis.root_cause.traces.request_changes import request_changes
-from ...analysis.words import sentence
 from ...domain.base import ServiceName
 from ...domain.findings import Defect
-from ...domain.telemetry import Observations, from_epoch
+from ...domain.telemetry import Change, Observations
 from ...domain.texts.messages import some_of
+from .changed_metrics import metric_changes
 from .citations import Section
-from .log_groups import PREFIX, log_groups
+from .coverage import SAMPLED_LOGS, SAMPLED_TRACES, beginnings, time_range, true_gaps
+from .log_groups import PREFIX, LogGroup, log_groups
+from .log_values import differences, differences_line
+from .metric_lines import levels
+from .onset import earlier_episodes, estimated_onset
 from .operations import compared_operations
-from .telemetry_tools import change_lines, family_of, in_turns, levels, with_help
+from .telemetry_tools import change_lines, in_turns
 
 _FAIR_SHARE = 5
-"""The number of lines that one component gets in a section before all the others have had their turn."""
+"""The number of entries that one component gets in a section before all the others have had their turn."""
 _MOST_LINES, _MOST_NAMED = 45, 15
+_MAX_MINOR_LINES = 8
+"""The length of the sections about slight changes and earlier episodes, which must not crowd out the others."""
 _MOST_DIFF_LINES = 12
 _DIGITS = re.compile(r"\d+")
-_SIZE_OF_SHIFT = 0.5
-"""The size, from 0 to 1, at which a change in a metric of unknown meaning is listed."""
-_LAG, _MOMENT = timedelta(seconds=30), timedelta(seconds=10)
-"""Metrics show a problem about `_LAG` late. If errors show it earlier, the onset is `_MOMENT` before the first one."""
+_ROUTINE_DISTANCE_FACTOR = 10
+"""A routine change, such as a replaced task, ranks like a change that is this many times as far from the onset."""
 
 Entry = tuple[ServiceName, str]
+"""A component, and one or more lines about it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,46 +61,42 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
         alerting: The time at which each service began to alert.
     """
     reading = IncidentReading(observations, alerting)
-    seen, onset = reading.telemetry, _onset(reading)
-    groups = log_groups(seen, onset)
-    risen = [each for each in groups if each.has_risen]
-    varied = in_turns(groups, lambda each: (each.lines[0].service, _DIGITS.sub("", each.lines[0].message)[:60]), 2)
-    errors = [(each.lines[0].service, str(each)) for each in varied if each.is_bad and each.since]
-    errors += [
-        (each.service, f"{each.service}: summary ({each.usual} before, {each.count} since) {each.template}")
-        for each in seen.log_summaries
-        if each.count > 2 * each.usual
-    ]
-    ended = (each for each in groups if not each.since and (each.expected or 0) >= _FAIR_SHARE)
-    stopped = [each for each in ended if each.lines[-1].at - each.lines[0].at > onset - each.lines[-1].at]
-    routine = [(each.lines[0].service, str(each)) for each in (*risen, *stopped) if not each.is_bad]
-    metrics, traces = [*_metrics(reading, onset.timestamp())], [*_traces(reading, onset)]
+    seen, onset = reading.telemetry, estimated_onset(reading)
+    groups, changed = log_groups(seen, onset), metric_changes(reading, onset)
+    metrics = [(each.series.service, f"{each.series.service}: {each.said}") for each in changed if not each.is_minor]
+    minor = [(each.series.service, f"{each.series.service}: {each.said}") for each in changed if each.is_minor]
+    routine, traces = [*_routine(groups)], [*_traces(reading, onset)]
+    earlier = [*earlier_episodes(reading, groups, onset)]
     defects = [(each.service, _defect(each.stored)) for each in reading.defects]
-    names = {*reading.names, *reading.components.machines, *(name for name, _ in (*metrics, *traces, *defects))}
-    counts = {
-        "alerting": Counter(reading.alerted),
-        "changed metrics": Counter(name for name, _ in metrics),
-        "rising errors": Counter(each.lines[0].service for each in risen if each.is_bad),
-        "log lines stopped": Counter(each.lines[0].service for each in stopped),
-        "worse traces": Counter(name for name, _ in traces),
-        "defects": Counter(name for cause in reading.defects for name in (cause.service, *cause.affected)),
+    names = {*reading.names, *reading.components.machines, *_owners((*metrics, *minor, *traces, *defects))}
+    silent = {each.service for each in groups if each.has_stopped} - {each.service for each in groups if each.since}
+    sampled = {each.service for each in groups if each.is_sampled}
+    states = {
+        "alerting": reading.alerted,
+        "changed metrics": _owners(metrics),
+        "rising errors": {each.service for each in groups if each.is_bad and each.has_risen},
+        "log lines stopped": silent - sampled,
+        "log lines stopped in the sample": silent & sampled,
+        "worse traces": _owners(traces),
+        "defects": {name for cause in reading.defects for name in (cause.service, *cause.affected)},
+        "changed log lines": _owners(routine) - silent,
+        "listed under changes": {each.service for each in seen.changes if each.service and not _is_routine(each)},
+        "slight or older changes in metrics": _owners(minor) - _owners(metrics),
     }
-    times = (
-        f"The data runs from {seen.window.start:%Y-%m-%d %H:%M:%S} to {seen.window.end:%H:%M:%S} UTC. "
-        f"'Before' and 'since' refer to the estimated onset, {onset:%H:%M:%S}."
-    ) + (f" The log lines begin at {min(each.at for each in seen.logs):%H:%M:%S}." if seen.logs else "")
     providers = [f"{each.provider} since {each.started_at:%H:%M}: {each.summary}" for each in seen.providers]
     sections = (
-        Section("times", [times], is_evidence=False),
+        Section("times", [_times(seen, onset)], is_evidence=False),
         Section("alerts", [line for each in reading.alerts for line in _alert(each, onset)], is_evidence=False),
-        Section("components", [*_components(reading, names, counts)], is_evidence=False),
+        Section("components", [*_components(reading, names, states)], is_evidence=False),
         _section("changed metrics, largest first", metrics),
-        _section("errors and warnings", errors, PREFIX),
-        _section("other log lines that began or stopped", routine, PREFIX),
-        _section("traces", traces),
+        _section("errors and warnings", _errors(seen, groups), PREFIX),
+        _section("other log lines that began, stopped or changed", routine, PREFIX),
+        replace(_section("traces", traces), notes=[SAMPLED_TRACES] * bool(traces)),
         _section("defects in clusters and AWS accounts", defects),
         Section("changes", [*_changes(reading, onset)], is_by_service=True),
         Section("status pages of providers", providers),
+        _minor_section("slight or older changes in metrics", minor),
+        replace(_minor_section("earlier episodes, which ended before the onset", earlier), is_evidence=False),
         Section("not monitored", [*_unmonitored(reading)], is_evidence=False),
     )
     names.update(e.service for part in (seen.discovered, seen.traces, seen.changes) for e in part if e.service)
@@ -106,22 +106,28 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
     )
 
 
-def _onset(reading: IncidentReading) -> datetime:
-    """Estimate when the incident began, from the metrics and from the errors that are new."""
-    seen, onset = reading.telemetry, from_epoch(reading.period.onset) - _LAG
-    errors = [each for each in log_groups(seen, onset) if each.is_bad and each.since]
-    firsts = [each.lines[0].at for each in errors if each.has_risen and each.lines[0].at > onset - 4 * _LAG]
-    if (
-        errors and reading.first_affected_at is None
-    ):  # nothing dates the problem but the alert, which may have waited for long
-        quiet = max(min(each.at for each in seen.logs) + 10 * _LAG, onset - timedelta(seconds=MAX_ALERT_DELAY_SECONDS))
-        firsts += [each.lines[0].at for each in errors if each.lines[0].at > quiet and each.before >= _FAIR_SHARE]
-    return min(firsts) - _MOMENT if firsts and min(firsts) < onset else onset
+def _owners(entries: Iterable[Entry]) -> set[ServiceName]:
+    return {name for name, _ in entries}
 
 
-def _section(name: str, entries: Iterable[Entry], prefix: str = "") -> Section:
-    lines = [line for _, line in in_turns(dict.fromkeys(entries), lambda each: each[0], _FAIR_SHARE)]
+def _section(name: str, entries: Iterable[Entry], prefix: str = "", share: int = _FAIR_SHARE) -> Section:
+    texts = (text for _, text in in_turns(dict.fromkeys(entries), lambda each: each[0], share))
+    # Only the entries about log lines have several lines. In the others, a line break would be untrusted text.
+    lines = [line for text in texts for line in (text.split("\n") if prefix else [text])]
     return Section(name, lines, is_by_service=True, prefix=prefix, most_lines=_MOST_LINES)
+
+
+def _minor_section(name: str, entries: Iterable[Entry]) -> Section:
+    return replace(_section(name, entries, share=2), most_lines=_MAX_MINOR_LINES)
+
+
+def _times(seen: Observations, onset: datetime) -> str:
+    said = [f"The data runs {time_range(seen)}. 'Before' and 'since' refer to the estimated onset, {onset:%H:%M:%S}."]
+    if onset <= seen.window.start:
+        said.append("There is no data from before the onset, so the problem may be older.")
+    if seen.provenance.kind != "live":
+        said.append(f"This is a {seen.provenance.kind} case, and the tools have nothing beyond its data.")
+    return " ".join((*said, *beginnings(seen)))
 
 
 def _alert(read: ReadAlert, onset: datetime) -> Iterator[str]:
@@ -135,38 +141,60 @@ def _alert(read: ReadAlert, onset: datetime) -> Iterator[str]:
 
 
 def _components(
-    reading: IncidentReading, names: Iterable[ServiceName], counts: Mapping[str, Counter[ServiceName]]
+    reading: IncidentReading, names: Iterable[ServiceName], states: Mapping[str, Collection[ServiceName]]
 ) -> Iterator[str]:
-    topology = reading.telemetry.topology
+    topology, collected = reading.telemetry.topology, _collected(reading)
     listed = {each.name: each for each in topology.services}
     assumed = {(each.service, each.value) for each in topology.inferred if each.about == "call" and each.is_assumed}
-    for name in sorted(names, key=lambda name: ([not each[name] for each in counts.values()], name)):
+    for name in sorted(names, key=lambda name: ([name not in each for each in states.values()], name)):
         known = listed.get(name)
         about = [known.program or known.kind, *(f"on {each}" for each in known.runs_on[:2])] if known else []
         about = [each for each in about if each != "unknown"] + ["machine"] * (name in reading.components.machines)
         calls = [each + "?" * ((name, each) in assumed) for each in sorted(reading.graph.callees.get(name, ()))]
-        state = ", ".join(what for what, each in counts.items() if each[name]) or "no change seen"
         title = f"{name} ({', '.join(about)})" if about else name
-        yield f"{title}: {state}" + (f"; calls {some_of(calls, _MOST_NAMED)}" if calls else "")
+        yield f"{title}: {_state(name, states, collected)}" + (
+            f"; calls {some_of(calls, _MOST_NAMED)}" if calls else ""
+        )
 
 
-def _metrics(reading: IncidentReading, onset: float) -> Iterator[Entry]:
-    """Yield one line for each metric that changed, in order of size and then of time.
+def _state(
+    name: ServiceName, states: Mapping[str, Collection[ServiceName]], collected: Mapping[str, Collection[ServiceName]]
+) -> str:
+    """Return what is abnormal about a component, or else which of its data shows no change."""
+    if abnormal := [what for what, having in states.items() if name in having]:
+        return ", ".join(abnormal)
+    kinds = [what for what, having in collected.items() if name in having]
+    return f"no change seen in its {' or '.join(kinds)}" if kinds else "no metrics or logs collected"
 
-    A metric with labels is represented by the two series that changed most. Changes that had ended before the onset
-    are left out.
-    """
-    found = [
-        *((e.score, e.onset, e.series, sentence(e)) for e in reading.deviations if e.ended is None or e.ended >= onset),
-        *((each.size, each.since, each.series, f"{each.what}.") for each in reading.observations if each.series),
-        *((_SIZE_OF_SHIFT, onset, each.series, each.sentence) for each in reading.shifts),
-    ]
-    families: dict[object, set[tuple[str, str]]] = {}
-    for _, _, series, said in sorted(found, key=lambda each: (-round(each[0] * 4), each[1])):
-        described, key = families.setdefault(family_of(series), set()), (series.metric, series.instance)
-        if key not in described and len(described) < 2:
-            yield series.service, f"{series.service}: {said if described else with_help(said, series)}"
-            described.add(key)
+
+def _collected(reading: IncidentReading) -> dict[str, set[ServiceName]]:
+    """Return the components that have each kind of telemetry."""
+    seen = reading.telemetry
+    return {
+        "metrics": {each.service for each in (*seen.metrics, *seen.discovered) if each.values.size},
+        "logs": {each.service for each in seen.logs} | {each.service for each in seen.log_summaries},
+        "traces": set(reading.traced),
+    }
+
+
+def _errors(seen: Observations, groups: Sequence[LogGroup]) -> Iterator[Entry]:
+    varied = in_turns(groups, lambda each: (each.service, _DIGITS.sub("", each.lines[0].message)[:60]), 2)
+    for group in (each for each in varied if each.is_bad and each.since):
+        found = [each for each in differences(group) if each.has_shifted or group.has_risen]
+        yield group.service, "\n".join((str(group), *differences_line(group, found)))
+    for each in seen.log_summaries:
+        if each.count > 2 * each.usual:
+            template = " ".join(each.template.split())
+            yield each.service, f"{each.service}: summary ({each.usual} before, {each.count} since) {template}"
+
+
+def _routine(groups: Sequence[LogGroup]) -> Iterator[Entry]:
+    """Yield the routine lines that began or stopped at the onset, and then single ones and those that shifted."""
+    routine = (each for each in groups if not each.is_bad and (each.since or each.has_stopped))
+    for group in sorted(routine, key=lambda each: not (each.has_stopped or (each.has_risen and each.since > 1))):
+        shifted = [each for each in differences(group) if each.has_shifted] if group.usual and group.since else []
+        if shifted or group.has_risen or group.has_stopped:
+            yield group.service, "\n".join((str(group), *differences_line(group, shifted)))
 
 
 def _traces(reading: IncidentReading, onset: datetime) -> Iterator[Entry]:
@@ -185,6 +213,10 @@ def _defect(found: Defect) -> str:
 
 def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
     """Yield the changes, nearest to the onset first. A deployed commit is listed with its deployment."""
+
+    def distance(entry: tuple[float, ServiceName | None, Change]) -> float:
+        return abs(entry[0] - onset.timestamp()) * (_ROUTINE_DISTANCE_FACTOR if _is_routine(entry[2]) else 1)
+
     changes = reading.telemetry.changes
     placed = changes_in_effect(changes, reading.names)
     entries = [
@@ -192,21 +224,28 @@ def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
     ]
     known = {id(change) for _, _, change in entries}
     others = [(each.at.timestamp(), each.service, each) for each in changes if id(each) not in known]
-    ordered = sorted((*entries, *others), key=lambda each: abs(each[0] - onset.timestamp()))
     listed: set[str] = set()
-    for _, service, change in ordered:  # a change of a shared resource is listed for each service that uses it
+    for _, service, change in sorted((*entries, *others), key=distance):
+        # A change of a shared resource is in effect for each service that uses it.
         if (key := f"{change.at} {change.reference} {change.summary}") not in listed:
             yield from change_lines(change, service, _MOST_DIFF_LINES)
         listed.add(key)
 
 
+def _is_routine(change: Change) -> bool:
+    """Return whether a change is a call that failed and so changed nothing, or scaling that nobody asked for."""
+    return bool(change.call.error) if change.call else change.kind == "scaling" and not change.author
+
+
 def _unmonitored(reading: IncidentReading) -> Iterator[str]:
-    seen = reading.telemetry
-    measured = {each.service for each in (*seen.metrics, *seen.discovered)}
-    for what, have in (("metrics", measured), ("log lines", {each.service for each in seen.logs})):
-        if lacking := sorted(reading.names - have):
-            yield f"There are no {what} of {some_of(lacking, _MOST_NAMED) if have else 'any component'}."
+    seen, collected = reading.telemetry, _collected(reading)
+    for what in ("metrics", "logs"):
+        if lacking := sorted(reading.names - collected[what]):
+            which = some_of(lacking, _MOST_NAMED) if collected[what] else "any component"
+            yield f"No {what} were collected from {which}."
+    if any(each.is_sampled for each in seen.logs):
+        yield SAMPLED_LOGS
     if not reading.components.are_calls_known(*reading.names):
         yield "The list of calls is probably incomplete. A call with a question mark is only assumed."
-    yield from (f"{each.about}: {each.what}." for each in reading.observations if each.kind == "unmonitored")
-    yield from dict.fromkeys(f"{each.signal}: {each.reason}" for each in seen.gaps)
+    yield from (f"{each.claim}: {each.what}." for each in reading.observations if each.kind == "unmonitored")
+    yield from dict.fromkeys(f"{each.signal}: {each.reason}" for each in true_gaps(seen) if each.signal != "impact")

@@ -1,16 +1,20 @@
-"""Defines the tool with which a model runs PromQL queries over the time window of an incident."""
+"""Defines the tool with which a model runs PromQL queries over the time window of an incident, or a wider one."""
 
+import asyncio
 import json
-from collections import Counter
+from collections import Counter, defaultdict
+from collections.abc import Sequence
 from datetime import datetime
 
+import numpy as np
 from pydantic import BaseModel, Field
 
 from ...domain.base import ServiceName
 from ...domain.ports import QueryFailed, QueryPort
 from ...domain.telemetry import MetricSeries, QueriedSeries, QueryResult, Window
 from .citations import Section
-from .telemetry_tools import change_of, levels
+from .metric_lines import change_of, levels
+from .source_queries import Minutes, QueryBudget, earlier_window
 from .tools import Tool, ToolError
 
 MOST_SERIES = 20
@@ -25,29 +29,56 @@ class Query(BaseModel):
     """Run a PromQL query. Returns each series with its values before and since the onset, and its last value."""
 
     query: str = Field(max_length=2000, description="such as: sum by (code) (rate(http_requests_total[5m]))")
+    minutes: Minutes = 0
 
 
-def query_tool(source: QueryPort, window: Window, onset: datetime) -> Tool:
-    """Return the `query_metrics` tool, which reads the metrics of all services."""
+def query_tool(source: QueryPort, window: Window, onset: datetime, budget: QueryBudget) -> Tool:
+    """Return the `query_metrics` tool, which reads the metrics of all services. A wider range uses the budget."""
 
-    async def run(given: Query) -> Section:
+    async def query(promql: str, windows: Sequence[Window]) -> list[QueryResult]:
         try:
-            result = await source.query(given.query, window)
+            return [await source.query(promql, each) for each in windows]
         except QueryFailed as error:
             raise ToolError(str(error)) from error
-        if result.warnings and not result.series:
-            raise ToolError(f"{result.warnings[0]}.")
-        name = f"{len(result.series)} series" + (", which may be incomplete" if result.warnings else "")
-        return Section(f"{name}, the largest change first", _lines(result, onset), most_lines=MOST_SERIES)
+
+    async def run(given: Query) -> Section:
+        notes = []
+        if given.minutes > 0 and (earlier := earlier_window(window, onset, given.minutes)):
+            async with budget.spend():
+                results = await query(given.query, (earlier, window))
+            notes.append(budget.note(earlier, given.minutes))
+        else:
+            results = await query(given.query, (window,))
+        warnings = [warning for each in results for warning in each.warnings]
+        lines = await asyncio.to_thread(_lines, _joined(results), given.query, onset)
+        if warnings and not lines:
+            raise ToolError(f"{warnings[0]}.")
+        name = f"{len(lines)} series" + (", which may be incomplete" if warnings else "")
+        notes = notes if lines else ["Nothing was found.", *notes]
+        return Section(f"{name}, the largest change first", lines, most_lines=MOST_SERIES, notes=notes)
 
     return Tool.of("query_metrics", Query, run, is_external=True)
 
 
-def _lines(result: QueryResult, onset: datetime) -> list[str]:
-    shared = Counter(label for series in result.series for label in series.labels.items())
-    found = [MetricSeries(ServiceName(""), _name(e, shared), "", e.timestamps, e.values) for e in result.series]
-    found.sort(key=lambda each: (-round(change_of(each, onset), 2), -abs(each.values[-1])))
-    return [f"{each.metric}: {levels(each, onset)}" for each in found]
+def _joined(oldest_first: Sequence[QueryResult]) -> list[QueriedSeries]:
+    """Join the series with the same labels from the results for consecutive windows."""
+    parts: defaultdict[frozenset[tuple[str, str]], list[QueriedSeries]] = defaultdict(list)
+    for series in (series for result in oldest_first for series in result.series):
+        parts[frozenset(series.labels.items())].append(series)
+    return [
+        QueriedSeries(
+            own[0].labels, np.concatenate([e.timestamps for e in own]), np.concatenate([e.values for e in own])
+        )
+        for own in parts.values()
+    ]
+
+
+def _lines(result: Sequence[QueriedSeries], query: str, onset: datetime) -> list[str]:
+    shared = Counter(label for series in result for label in series.labels.items())
+    # An aggregation drops the metric's name, so only the query shows whether the values are dates.
+    found = [(_name(e, shared), MetricSeries(ServiceName(""), query, "", e.timestamps, e.values)) for e in result]
+    found.sort(key=lambda each: (-round(change_of(each[1], onset), 2), -abs(each[1].values[-1])))
+    return [f"{name}: {levels(series, onset)}" for name, series in found]
 
 
 def _name(series: QueriedSeries, shared: Counter[tuple[str, str]]) -> str:

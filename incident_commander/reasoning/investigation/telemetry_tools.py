@@ -2,9 +2,9 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator
-from dataclasses import dataclass
-from datetime import datetime
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
 from functools import partial
 from itertools import count
 from typing import ClassVar, TypeVar
@@ -12,22 +12,29 @@ from typing import ClassVar, TypeVar
 import numpy as np
 from pydantic import BaseModel, Field
 
-from ...analysis.words import amount
 from ...domain.base import ServiceName
-from ...domain.telemetry import Change, LogRecord, MetricSeries, Observations, from_epoch
+from ...domain.telemetry import Change, LogRecord, MetricSeries, Observations, Signal, from_epoch
 from ...domain.texts.secret_patterns import without_secrets
 from ..masking import Masks
-from .citations import MOST_LINES, Section
-from .log_groups import PREFIX, log_groups, text_of
+from .citations import MOST_LINES, Note, Section
+from .coverage import SAMPLED_LOGS, SAMPLED_TRACES, time_range, true_gaps
+from .log_groups import PREFIX, is_complaint, log_groups
+from .log_values import differences, differences_line
+from .metric_lines import LEAD_SECONDS, family_of, importance_of, levels, named, value_text, with_help
 from .object_lines import cluster_lines, resource_lines
 from .operations import compared_operations
+from .source_queries import LiveSources, Minutes, QueryBudget, earlier_window
 from .tools import Tool, ToolError
 
 T = TypeVar("T")
 
 _POINTS, _MOST_PLOTTED = 18, 6
-_LEAD_SECONDS = 180
-_LONGEST_DIFF, _LONGEST_HELP = 30_000, 120
+_LONGEST_DIFF = 30_000
+_SHORT_DIFF_LINES, _CONTEXT_LINES = 25, 3
+"""A longer diff is cut, or is reduced to this many lines around those that match a search."""
+_MAX_GAPS = 2
+_MAX_UNDATED_RANGE = timedelta(hours=12)
+"""In a longer range, a time is written with its day."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,18 +48,40 @@ class _Scope:
     def allows(self, service: str | None) -> bool:
         return self.within is None or service in self.within
 
+    def component_named(self, name: str) -> ServiceName | None:
+        """Return the known and allowed component with a name or an alias. No other text is sent to a source."""
+        seen = self.seen
+        parts = (seen.metrics, seen.discovered, seen.logs, seen.traces, seen.alerts)
+        names = {each.service for part in parts for each in part if each.service}
+        names.update(ServiceName(each.name) for each in seen.topology.machines)
+        known = seen.topology.main_names() | {each.lower(): each for each in sorted(names)}
+        found = known.get(name.lower())
+        return found if self.allows(found) else None
+
+    @property
+    def clock(self) -> str:
+        """The format of a time within the window."""
+        window = self.seen.window
+        return "%m-%d %H:%M:%S" if window.end - window.start > _MAX_UNDATED_RANGE else "%H:%M:%S"
+
 
 class Reader(BaseModel):
     """The arguments of a tool. A subclass's docstring describes the tool to the model."""
 
     name: ClassVar[str]
     title: ClassVar[str]
+    signal: ClassVar[Signal]
     component: str = Field(default="", max_length=200, description="omit it to read all components")
     containing: str = Field(default="", max_length=200, description="'a b|c' matches what has both a and b, or has c")
 
     def lines(self, scope: _Scope) -> Iterable[str]:
-        """Return the result, most important first. Each line begins with its component."""
+        """Return the result, most important first. Each line begins with its component, unless it is a `Note`."""
         raise NotImplementedError
+
+    @property
+    def words(self) -> list[str]:
+        """The words that are searched for, in lower case."""
+        return self.containing.casefold().replace("|", " ").split()
 
     def _has(self, scope: _Scope, service: str | None, names: Iterable[str] = ()) -> bool:
         return scope.allows(service) and self.component.lower() in map(str.lower, ("", service or "", *names))
@@ -67,90 +96,123 @@ class Reader(BaseModel):
         shown, whole = masks.mask(text).casefold(), {each.casefold() for each in masks.undone.values()}
         return any(all(word in shown or word in whole for word in words) for words in found)
 
+
+class _SourceReader(Reader):
+    """The arguments of a tool that can also query its source."""
+
+    minutes: Minutes = 0
+
+
+class _SeriesReader(_SourceReader):
+    signal = "metrics"
+
     def _series(self, scope: _Scope) -> list[MetricSeries]:
         seen = scope.seen
-        every = (
-            *(each.series for each in seen.alerts if each.series),
-            *seen.metrics,
-            *seen.discovered,
-            *seen.instances,
-        )
+        of_alerts = (each.series for each in seen.alerts if each.series)
+        every = (*of_alerts, *seen.metrics, *seen.discovered, *seen.instances, *seen.constant)
         found = (each for each in every if each.values.size and self._has(scope, each.service))
         wanted = (each for each in found if self._matches(f"{each.metric} {each.instance}"))
-        return in_turns(sorted(wanted, key=lambda each: -change_of(each, scope.onset)), family_of, 3)
+        return in_turns(sorted(wanted, key=lambda each: -importance_of(each, scope.onset)), family_of, 3)
+
+    def _uncollected(self, scope: _Scope) -> Iterator[Note]:
+        """Say which metrics are missing although the source may have them."""
+        if not self.component:
+            yield Note("For some components, only the standard metrics were collected, so others may exist.")
+        elif any(self._has(scope, each.service) for each in scope.seen.constant):
+            return
+        elif any(self._has(scope, each.service) for each in scope.seen.discovered):
+            yield Note("Most metrics that stayed constant, such as settings, dates and probes, were not collected.")
+        else:
+            yield Note("Only the standard metrics of this component were collected.")
 
 
-class _Metrics(Reader):
+class _Metrics(_SeriesReader):
     """Compare the metrics whose names match, before and since the onset. The largest changes come first."""
 
     name, title = "list_metrics", "metrics"
 
     def lines(self, scope: _Scope) -> Iterator[str]:
+        yield from self._uncollected(scope)
         quiet = {(each.service, each.metric): each for each in scope.seen.quiet_days if each.values.size}
         for each in self._series(scope):
             other = None if each.instance else quiet.get((each.service, each.metric))
-            usual = f" On an earlier day at this time: up to {amount(other.values.max(), each.unit)}." if other else ""
-            yield f"{_named(each)} {levels(each, scope.onset)}{usual}"
+            usual = f" On an earlier day at this time: up to {value_text(other.values.max(), each)}." if other else ""
+            yield f"{each.service}: {named(each)} {levels(each, scope.onset)}{usual}"
 
 
-class _Course(Reader):
+class _Course(_SeriesReader):
     """Read the values of the matching metrics over time."""
 
     name, title = "read_metric", "metrics over time"
 
     def lines(self, scope: _Scope) -> Iterator[str]:
-        found = self._series(scope)
-        for each in found[:_MOST_PLOTTED]:
-            # A third of the points show the baseline, and the others the time around and since the onset.
-            split = int(np.searchsorted(each.timestamps, scope.onset.timestamp() - _LEAD_SECONDS))
-            early, late = np.split(np.arange(each.values.size), [split])
-            parts = filter(len, (*np.array_split(early, _POINTS // 3), *np.array_split(late, _POINTS * 2 // 3)))
-            values = ((each.timestamps[part[0]], float(each.values[part].mean())) for part in parts)
-            yield with_help(_named(each), each)
-            points = (f"{from_epoch(at):%H:%M:%S} {amount(value, each.unit)}" for at, value in values)
-            yield f"{each.service}: {'; '.join(points)}"
+        if not (found := self._series(scope)):
+            yield from self._uncollected(scope)
+            return
+        yield Note("Each value is the mean until the next time, so it can hide a peak.")
         if len(found) > _MOST_PLOTTED:
-            yield f"[{len(found) - _MOST_PLOTTED} more metrics were left out]"
+            yield Note(f"{len(found) - _MOST_PLOTTED} more metrics were left out")
+        for each in found[:_MOST_PLOTTED]:
+            # A third of the points show the baseline, or two thirds if a longer one was asked for.
+            early_points = _POINTS * (2 if self.minutes else 1) // 3
+            split = int(np.searchsorted(each.timestamps, scope.onset.timestamp() - LEAD_SECONDS))
+            early, late = np.split(np.arange(each.values.size), [split])
+            parts = (*_by_time(each, early, early_points), *np.array_split(late, _POINTS - early_points))
+            values = ((each.timestamps[part[0]], float(each.values[part].mean())) for part in parts if part.size)
+            yield with_help(f"{each.service}: {named(each)}", each)
+            points = (f"{from_epoch(at):{scope.clock}} {value_text(value, each)}" for at, value in values)
+            yield f"{each.service}: {'; '.join(points)}"
 
 
-class _Logs(Reader):
+class _Logs(_SourceReader):
     """Search the logs. Similar lines are counted together, and new errors come first."""
 
-    name, title = "search_logs", "log lines"
+    name, title, signal = "search_logs", "log lines", "logs"
 
     def lines(self, scope: _Scope) -> Iterator[str]:
         def is_wanted(line: LogRecord) -> bool:
-            return self._has(scope, line.service) and self._matches(f"{line.level} {line.message} {text_of(line)}")
+            fields = map("=".join, line.attributes)
+            return self._has(scope, line.service) and self._matches(" ".join((line.level, line.message, *fields)))
 
-        return map(str, log_groups(scope.seen, scope.onset, is_wanted))
+        searched = [each for each in scope.seen.logs if self._has(scope, each.service)]
+        if any(each.is_sampled for each in searched):
+            yield Note(SAMPLED_LOGS)
+        if searched and all(map(is_complaint, searched)):
+            yield Note("Only warnings and errors were collected. Many sources do not provide the other lines.")
+        for group in log_groups(scope.seen, scope.onset, is_wanted):
+            yield group.text(self.words, scope.clock)
+            yield from differences_line(group, differences(group))
 
 
-class _Traces(Reader):
+class _Traces(_SourceReader):
     """Compare the failures and durations of traced operations before and since the onset."""
 
-    name, title = "read_traces", "traces"
+    name, title, signal = "read_traces", "traces", "traces"
 
     def lines(self, scope: _Scope) -> Iterator[str]:
+        yield Note(SAMPLED_TRACES)
         spans = (each for each in scope.seen.traces if self._has(scope, each.service))
-        return filter(self._matches, (each.sentence for each in compared_operations(spans, scope.onset)))
+        yield from filter(self._matches, (each.sentence for each in compared_operations(spans, scope.onset)))
 
 
-class _Changes(Reader):
+class _Changes(_SourceReader):
     """Read the matching deployments, commits and configuration changes, with their diffs."""
 
-    name, title = "read_changes", "changes"
+    name, title, signal = "read_changes", "changes", "changes"
 
     def lines(self, scope: _Scope) -> Iterator[str]:
         for each in sorted(scope.seen.changes, key=lambda each: abs(each.at - scope.onset)):
             is_own = self._has(scope, each.service) or (each.service is None and scope.within is None)
-            if is_own and self._matches(f"{each.reference} {each.summary} {each.detail}"):
-                yield from change_lines(each, each.service, MOST_LINES if self.containing else 25)
+            title = f"{each.reference} {each.summary}"
+            if is_own and self._matches(f"{title} {each.detail}"):
+                words = () if self._matches(title) else self.words
+                yield from change_lines(each, each.service, MOST_LINES if self.containing else _SHORT_DIFF_LINES, words)
 
 
 class _Objects(Reader):
     """Read Kubernetes objects of any kind, also custom resources. `containing` selects their fields."""
 
-    name, title = "read_cluster_objects", "cluster objects"
+    name, title, signal = "read_cluster_objects", "cluster objects", "cluster"
     kind: str = Field(default="", max_length=80, description="such as Pod or Event; omit it to list the kinds")
 
     def lines(self, scope: _Scope) -> Iterator[str]:
@@ -158,10 +220,10 @@ class _Objects(Reader):
             yield from cluster_lines(state, self.kind, partial(self._has, scope), self._matches)
 
 
-class _Resources(Reader):
+class _Resources(_SourceReader):
     """Read the settings, earlier settings, state, events, policies and network rules of AWS resources."""
 
-    name, title = "read_aws_resources", "AWS resources"
+    name, title, signal = "read_aws_resources", "AWS resources", "account"
 
     def lines(self, scope: _Scope) -> Iterator[str]:
         for state in scope.seen.accounts:
@@ -181,19 +243,94 @@ READERS: dict[type[Reader], Callable[[Observations], object]] = {
 
 
 def telemetry_tools(
-    seen: Observations, onset: datetime, within: Collection[ServiceName] | None = None
+    seen: Observations,
+    onset: datetime,
+    within: Collection[ServiceName] | None = None,
+    sources: LiveSources | None = None,
+    budget: QueryBudget | None = None,
 ) -> tuple[Tool, ...]:
-    """Return the tools for the kinds of telemetry that were read. `within` restricts them to some services."""
-    scope = _Scope(seen, onset, within)
+    """Return the tools for the kinds of telemetry that were read or can be queried.
 
-    def read(given: Reader) -> Section:
-        lines, everything = [*given.lines(scope)], type(given)(component=given.component)
-        if not lines and given.component and not any(everything.lines(scope)):
-            raise ToolError(f"There are no {given.title} of that component.")
-        return Section(given.title, lines, is_by_service=True, prefix=PREFIX if isinstance(given, _Logs) else "")
+    Args:
+        within: The only services that the tools may read.
+        sources: The sources of a live incident, which the tools query within `budget`. None for a recorded case.
+    """
+    toolbox = _Toolbox(_Scope(seen, onset, within), sources, budget or QueryBudget())
+    offered = (form for form, data in READERS.items() if data(seen) or toolbox.can_query(form))
+    return tuple(map(toolbox.tool, sorted(offered, key=lambda form: not READERS[form](seen))))
 
-    offered = (form for form, data in READERS.items() if data(seen))
-    return tuple(Tool.of(form.name, form, lambda given: asyncio.to_thread(read, given)) for form in offered)
+
+@dataclass(frozen=True, slots=True)
+class _Toolbox:
+    """Runs the readers on the collected telemetry, or on the result of a query."""
+
+    collected: _Scope
+    sources: LiveSources | None
+    budget: QueryBudget
+
+    def can_query(self, form: type[Reader]) -> bool:
+        return issubclass(form, _SourceReader) and self.sources is not None and form.signal in self.sources.signals
+
+    def tool(self, form: type[Reader]) -> Tool:
+        tool = Tool.of(form.name, form, self._run)
+        return tool if self.can_query(form) else tool.without("minutes")
+
+    async def _run(self, given: Reader) -> Section:
+        scope, minutes = self.collected, given.minutes if isinstance(given, _SourceReader) else 0
+        component = await asyncio.to_thread(scope.component_named, given.component) if given.component else None
+        if self.sources is None or not self.can_query(type(given)):
+            extent = (
+                f"The data runs {time_range(scope.seen)}, and no more can be read." if given.signal != "cluster" else ""
+            )
+            return await asyncio.to_thread(_result, given, scope, component, extent, is_extent_due=minutes > 0)
+        if minutes <= 0:
+            extent = f"This covers what was collected {time_range(scope.seen)}. Set `minutes` to query the source."
+            is_partial = isinstance(given, _SeriesReader)
+            return await asyncio.to_thread(_result, given, scope, component, extent, is_extent_due=is_partial)
+        async with self.budget.spend():
+            earlier = earlier_window(scope.seen.window, scope.onset, minutes)
+            scope = replace(scope, seen=await self.sources.read(given.signal, component, earlier))
+        extent = self.budget.note(scope.seen.window, minutes)
+        return await asyncio.to_thread(_result, given, scope, component, extent, is_extent_due=True)
+
+
+def _result(
+    given: Reader, scope: _Scope, component: ServiceName | None, extent: str, *, is_extent_due: bool
+) -> Section:
+    """Run a reader, and add notes on what its result lacks.
+
+    Args:
+        component: The known component that the reader's `component` means.
+        extent: A sentence about the range of the data. It is added to an empty result even if it is not due.
+
+    Raises:
+        ToolError: There is no such data of the component at all.
+    """
+    lines, notes = _read(given, scope)
+    if not lines and component is not None:
+        given = given.model_copy(update={"component": component})
+        lines, notes = _read(given, scope)
+    gaps = _gap_notes(given.signal, scope)
+    if not lines and given.component and not _read(type(given)(component=given.component), scope)[0]:
+        missing = f"There are no {given.title} of that component in the data, which says nothing about its health."
+        raise ToolError(" ".join(filter(None, (missing, extent, *gaps))))
+    first = ["Nothing was found."] * (not lines) + [extent] * bool(extent and (is_extent_due or not lines))
+    prefix = PREFIX if isinstance(given, _Logs) else ""
+    return Section(given.title, lines, True, prefix=prefix, notes=[*first, *notes, *gaps], focus=given.words)
+
+
+def _read(given: Reader, scope: _Scope) -> tuple[list[str], list[str]]:
+    """Return the lines and the notes of a reader."""
+    found = [*given.lines(scope)]
+    return [each for each in found if not isinstance(each, Note)], [each for each in found if isinstance(each, Note)]
+
+
+def _gap_notes(signal: Signal, scope: _Scope) -> list[str]:
+    gaps = true_gaps(scope.seen, signal, *(("details",) if signal == "metrics" else ()))
+    if scope.within is not None:  # A reason can name any service.
+        return ["Not everything could be read from the source."] * bool(gaps)
+    more = [f"{len(gaps) - _MAX_GAPS} more things could not be read."] * (len(gaps) > _MAX_GAPS)
+    return [*(f"Incomplete: {gap.reason.rstrip('.')}." for gap in gaps[:_MAX_GAPS]), *more]
 
 
 def in_turns(items: Iterable[T], group: Callable[[T], object], share: int) -> list[T]:
@@ -202,54 +339,33 @@ def in_turns(items: Iterable[T], group: Callable[[T], object], share: int) -> li
     return sorted(items, key=lambda each: next(counts[group(each)]) // share)
 
 
-def family_of(series: MetricSeries) -> tuple[ServiceName, str]:
-    """Return a series' service, and the name of its metric without labels."""
-    return series.service, series.metric.partition("{")[0]
+def change_lines(
+    change: Change, service: ServiceName | None, most_diff_lines: int, words: Sequence[str] = ()
+) -> Iterator[str]:
+    """Yield a description of a change, followed by its new value or its diff.
 
-
-def levels(series: MetricSeries, onset: datetime) -> str:
-    """Describe the level of a series before and since the onset, and its last value."""
-    is_before = series.timestamps < onset.timestamp()
-
-    def spread(values: np.ndarray) -> str:
-        low, high = (amount(float(each), series.unit) for each in (values.min(), values.max()))
-        return low if low == high else f"{amount(float(np.median(values)), series.unit)} ({low} to {high})"
-
-    before, since = (
-        spread(each) if each.size else "no value" for each in (series.values[is_before], series.values[~is_before])
-    )
-    last = f"{amount(float(series.values[-1]), series.unit)} at {from_epoch(series.timestamps[-1]):%H:%M:%S}"
-    return f"{before} before, {since} since, {last}."
-
-
-def change_lines(change: Change, service: ServiceName | None, most_diff_lines: int) -> Iterator[str]:
-    """Yield a description of a change, followed by the beginning of its diff or its new value."""
+    A long diff is reduced to the lines around `words`, if there are any, and otherwise to its beginning.
+    """
     # Secrets are removed before lines are, because a part of a private key would not be recognised.
     detail = "" if change.detail in change.summary else without_secrets(change.detail[:_LONGEST_DIFF])
-    diff = [line for line in detail.splitlines() if not line.startswith(("diff --git", "index ", "--- "))]
-    if len(diff) > most_diff_lines:
-        diff = [line for line in diff if not line.startswith(" ")]
-    cut = [f"[{len(diff) - most_diff_lines} more lines were left out]"] if len(diff) > most_diff_lines else []
+    whole = [line for line in detail.splitlines() if not line.startswith(("diff --git", "index ", "--- "))]
+    matches = {at for at, line in enumerate(whole) if any(word in line.casefold() for word in words)}
+    diff = whole
+    if matches and len(whole) > _SHORT_DIFF_LINES:
+        near = {at + step for at in matches for step in range(-_CONTEXT_LINES, _CONTEXT_LINES + 1)}
+        diff = [line for at, line in enumerate(whole) if at in near or line.startswith("+++ ")]
+    elif len(whole) > most_diff_lines:
+        diff = [line for line in whole if not line.startswith(" ")]
+    diff = diff[:most_diff_lines]
+    left_out = len(whole) - len(diff) + change.detail[_LONGEST_DIFF:].count("\n")
+    cut = [f"[{left_out} more lines were left out]"] if left_out else []
     title = f"{change.at:%Y-%m-%d %H:%M:%S} {change.kind} {change.reference}: {' '.join(change.summary.split())}"
-    yield from (f"{service or '-'}: {line}" for line in (title, *diff[:most_diff_lines], *cut))
+    yield from (f"{service or '-'}: {line}" for line in (title, *diff, *cut))
 
 
-def with_help(said: str, series: MetricSeries) -> str:
-    """Append the exporter's help text to a sentence about a metric."""
-    text = " ".join(series.help.split())[:_LONGEST_HELP]
-    return f"{said} Help text: {text}" if text else said
-
-
-def _named(series: MetricSeries) -> str:
-    return f"{series.service}: {series.metric}" + (f" on {series.instance}" if series.instance else "")
-
-
-def change_of(series: MetricSeries, onset: datetime) -> float:
-    """Return how much a series changed at the onset, from 0 to 1, in relation to its level and its earlier noise."""
-    is_before = series.timestamps < onset.timestamp()
-    before, since = series.values[is_before], series.values[~is_before]
-    if not before.size or not since.size:
-        is_current = series.timestamps[-1] > onset.timestamp() - _LEAD_SECONDS
-        return 0.5 if is_current and series.values.any() else 0.0
-    usual, now = float(before.mean()), float(since[since.size // 2 :].mean())
-    return abs(now - usual) / (abs(now) + abs(usual) + 3 * float(before.std()) or 1.0)
+def _by_time(series: MetricSeries, indices: np.ndarray, parts: int) -> list[np.ndarray]:
+    """Split the indices of some samples into periods of equal length. Older samples may be further apart."""
+    if not indices.size:
+        return []
+    times = series.timestamps[indices]
+    return np.split(indices, np.searchsorted(times, np.linspace(times[0], times[-1], parts + 1)[1:-1]))

@@ -1,7 +1,7 @@
 """Defines a read-only tool that a model may call."""
 
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Self, TypeVar
 
 from pydantic import BaseModel, ValidationError
@@ -47,6 +47,13 @@ class Tool:
 
         schema = inlined(form.model_json_schema())
         return cls(name, str(schema.pop("description", "")), schema, validated, is_external)
+
+    def without(self, argument: str) -> Self:
+        """Return the tool with a schema that does not offer an optional argument."""
+        properties = self.schema["properties"]
+        assert isinstance(properties, dict)
+        kept = {name: each for name, each in properties.items() if name != argument}
+        return replace(self, schema={**self.schema, "properties": kept})
 
     @property
     def specification(self) -> JsonObject:

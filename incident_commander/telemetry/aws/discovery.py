@@ -102,15 +102,13 @@ class CloudWatchDiscovery:
             )
             gaps.append(Gap(signal="details", reason=reason, remedy="list those you need in IC_CLOUDWATCH_METRICS"))
         read = [(each.metric, series) for each, series in zip(wanted, columns, strict=True)]
+        described = [_described(series, metric, resources) for metric, series in read[len(apart) :] if series]
         return Details(
             instances=tuple(
                 replace(series, instance=_instance(metric)) for metric, series in read[: len(apart)] if series
             ),
-            discovered=tuple(
-                _described(series, metric, resources)
-                for metric, series in read[len(apart) :]
-                if series and np.ptp(series.values) > 0
-            ),
+            discovered=tuple(each for each in described if np.ptp(each.values) > 0),
+            constant=tuple(each for each in described if np.ptp(each.values) == 0),
             gaps=tuple(gap.updated({"signal": "details"}) for gap in gaps),
         )
 

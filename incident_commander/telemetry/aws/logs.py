@@ -15,7 +15,7 @@ from pydantic import BaseModel, Field
 from ...aws import AwsError, Camel, Denied, Rejected
 from ...aws.answers import AwsResponse
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
+from ...domain.telemetry import Gap, Incomplete, LogRecord, Window, as_sample
 from ..log_parsing import search_words
 from ..log_parsing.lines import read_line
 from ..ttl_cache import TtlCache
@@ -157,7 +157,9 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
             reason = f"{self._place.name}: {matched:,} lines have errors or warnings, and the newest {read:,} were read"
             gaps.append(Gap(signal="logs", reason=reason, remedy="look at the earlier ones in Logs Insights"))
         by_name = {each.name: each for each in groups}
-        return await asyncio.to_thread(_records, answer.results, by_name, source), answer.status == "Complete"
+        records = await asyncio.to_thread(_records, answer.results, by_name, source)
+        is_complete = answer.status == "Complete"
+        return records if is_complete and matched <= len(answer.results) else as_sample(records), is_complete
 
     async def _stop(self, query: str) -> None:
         """Stop a query so that AWS scans no more data. Errors are ignored."""
@@ -202,11 +204,12 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
                 "the rest is not read"
             )
             gaps.append(Gap(signal="logs", reason=reason, remedy="allow logs:StartQuery and logs:GetQueryResults"))
-        return [
+        records = [
             read_line(each.message, at, group.writer(each.log_stream_name), source)
             for each in answer.events
             if (at := time_or_none(each.timestamp / 1000)) is not None
         ]
+        return as_sample(records) if answer.next_token else records
 
 
 def _records(rows: Sequence[Sequence["_Field"]], groups: Mapping[str, LogGroup], source: str) -> list[LogRecord]:

@@ -105,6 +105,7 @@ def read_case(folder: Path) -> CaseFolder:
         alerts=signals if signals or SIGNALS in empty else (alert.signal(metrics),),
         instances=(*instances, *(each.series() for each in more if each.group == "instances")),
         discovered=tuple(each.series() for each in more if each.group == "discovered"),
+        constant=tuple(each.series() for each in more if each.group == "constant"),
     )
     if dump:
         from .cluster import with_clusters  # it imports the live source, which imports this package

@@ -62,6 +62,7 @@ def _until(seen: Observations, moment: datetime) -> Observations:
         metrics=tuple(map(cut, seen.metrics)),
         instances=tuple(map(cut, seen.instances)),
         discovered=tuple(map(cut, seen.discovered)),
+        constant=tuple(map(cut, seen.constant)),
         alerts=tuple(replace(each, series=each.series and cut(each.series)) for each in seen.alerts),
         logs=tuple(record for record in seen.logs if record.at <= moment),
         traces=tuple(span for span in seen.traces if span.start <= moment),

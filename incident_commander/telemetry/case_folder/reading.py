@@ -24,6 +24,8 @@ from .documents import Skipped, Unusable, read_document, read_lines, read_object
 
 VERBATIM = "verbatim"
 """The key that marks an exported log line as already parsed. Parsing the line again could change its content."""
+SAMPLED = "sampled"
+"""The key that marks an exported log line as part of a sample."""
 
 
 class _Stored(Value):
@@ -88,7 +90,7 @@ class StoredSeries(Described):
 class GroupedSeries(StoredSeries):
     """A line of series.ndjson. `group` is the field of `Observations` that the series belongs to."""
 
-    group: Literal["instances", "discovered"] = "discovered"
+    group: Literal["instances", "discovered", "constant"] = "discovered"
 
 
 class StoredAlert(_Stored):
@@ -202,7 +204,8 @@ def verbatim_record(fields: Fields, at: datetime, service: ServiceName) -> LogRe
     """Restore the log record of an exported line without parsing its message again."""
     attributes = others({"attributes": fields.get("attributes") or {}}, ())
     level = stated_level(fields) or "INFO"
-    return LogRecord(at, service, level, text(fields.get("msg")), attributes, text(fields.get(SOURCE)))
+    message, source = text(fields.get("msg")), text(fields.get(SOURCE))
+    return LogRecord(at, service, level, message, attributes, source, is_sampled=fields.get(SAMPLED) is True)
 
 
 def _valid_lines(path: Path, model: type[Line], skipped: Skipped) -> Iterator[Line]:

@@ -34,7 +34,7 @@ from .folder import (
     TRACES,
     CaseFolder,
 )
-from .reading import VERBATIM, Described, ReadingFile, StoredAlert, StoredSeries, accounts_text
+from .reading import SAMPLED, VERBATIM, Described, ReadingFile, StoredAlert, StoredSeries, accounts_text
 
 
 def write_case(folder: Path, case: CaseFolder, *, compress: bool = False) -> None:
@@ -116,7 +116,8 @@ def _reading(case: CaseFolder, empty: tuple[str, ...]) -> ReadingFile:
 
 
 def _series(observed: Observations) -> Iterator[Fields]:
-    for group, members in (("instances", observed.instances), ("discovered", observed.discovered)):
+    groups = {"instances": observed.instances, "discovered": observed.discovered, "constant": observed.constant}
+    for group, members in groups.items():
         yield from ({"group": group, **_stated(StoredSeries.of(each))} for each in members)
 
 
@@ -150,6 +151,7 @@ def _cell(text: str) -> str:
 def _line(record: LogRecord) -> Fields:
     fields: Fields = {"timestamp": _stamp(record.at), "service": record.service}
     fields |= {"severity_text": record.level, "msg": record.message, VERBATIM: True}
+    fields |= {SAMPLED: True} if record.is_sampled else {}
     return _with_attributes(fields | ({SOURCE: record.source} if record.source else {}), record.attributes)
 
 

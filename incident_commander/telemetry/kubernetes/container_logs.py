@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from ...domain.cluster import ClusterState, Event, Pod
-from ...domain.telemetry import LAST_WORDS, LogRecord, Window
+from ...domain.telemetry import LAST_WORDS, LogRecord, Window, as_sample
 from ...kube.client import Kube
 from ...kube.errors import KubeError
 from ...kube.redaction import Redactors
@@ -154,8 +154,8 @@ def _records(
 ) -> list[LogRecord]:
     service = state.service(log.pod)
     about = f"container {log.container} of Pod {log.pod.path}"
-    records = []
-    for written, line in lines:
+    records, read = [], list(lines)
+    for written, line in read:
         at = written.astimezone(window.start.tzinfo)
         if window.start <= at < window.end:
             record = read_line(redact(service, line), at, service, state.source)
@@ -163,7 +163,7 @@ def _records(
     if log.ended and records:
         last = _last_words(records)
         records[last] = replace(records[last], attributes=(*records[last].attributes, (LAST_WORDS, about)))
-    return records
+    return as_sample(records) if len(read) >= _LINES else records
 
 
 def _last_words(records: list[LogRecord]) -> int:

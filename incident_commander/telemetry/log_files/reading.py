@@ -38,6 +38,7 @@ class LogScan:
         self.records: list[LogRecord] = []
         self.gaps: list[Gap] = []
         self.readable: set[str] = set()
+        self._has_skipped = False
 
     def read(self, start: float, end: float) -> Iterator[None]:
         """Fill `records` with the warnings and errors between two Unix times, and a sample of the other entries."""
@@ -89,6 +90,7 @@ class LogScan:
             self.readable.add(path)
             spans, is_sampled = log.spans(start, end)
             if is_sampled:
+                self._has_skipped = True
                 self._gap(f"{path} has more than {MOST_BYTES >> 20} MiB in the time range, so it was sampled", _NARROW)
             while spans:  # new and old ranges alternate, so that both are represented if the time runs out
                 spans.reverse()
@@ -104,6 +106,7 @@ class LogScan:
                 lines, has_more = journal(options, MOST_BYTES // PARTS, self._seconds_left() / 2)
                 self.readable.update(self._units)
                 if has_more:
+                    self._has_skipped = True
                     self._gap(f"{name} has too many entries in the time range, so it was sampled", _NARROW)
                 for entry in entries_of(lines, first, last):
                     found.append(entry)
@@ -116,9 +119,11 @@ class LogScan:
         if len(complaints) > MOST_COMPLAINTS:
             reason = f"{self._service} logged {len(complaints):,} warnings and errors, so they were sampled"
             self._gap(reason, "look at the log itself for exact counts")
-        for entry in (*sample(complaints, MOST_COMPLAINTS), *sample(others, MOST_OTHERS)):
-            read = read_line(entry.text, datetime.fromtimestamp(entry.at, UTC), self._service)
-            self.records.append(replace(read, level=entry.level, source=source))
+        for entries, most in ((complaints, MOST_COMPLAINTS), (others, MOST_OTHERS)):
+            is_sampled = self._has_skipped or len(entries) > most
+            for entry in sample(entries, most):
+                read = read_line(entry.text, datetime.fromtimestamp(entry.at, UTC), self._service)
+                self.records.append(replace(read, level=entry.level, source=source, is_sampled=is_sampled))
 
     def _seconds_left(self) -> float:
         if (left := self._deadline - time.monotonic()) <= 0:
@@ -131,6 +136,7 @@ class LogScan:
         try:
             yield
         except TimeoutError:
+            self._has_skipped = True
             self._gap(f"there was not enough time to read all logs of {self._service}", _NARROW)
         except (OSError, ValueError) as error:
             if not (isinstance(error, FileNotFoundError) and error.filename == name):  # it was rotated away

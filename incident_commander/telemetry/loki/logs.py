@@ -9,12 +9,12 @@ import math
 import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
+from ...domain.telemetry import Gap, Incomplete, LogRecord, Suspect, Window, as_sample
 from ...domain.texts.messages import some_of
 from ..fields import Fields, moment
 from ..json_api import ApiError
@@ -73,12 +73,14 @@ class _Read:
     Attributes:
         cut: The services whose lines were truncated, identified by the value of the group's label.
         warnings: Loki's warnings about partial responses.
+        is_sample: Whether the streams of all services have other lines too.
     """
 
     group: StreamGroup
     streams: tuple[Stream, ...]
     cut: tuple[str, ...] = ()
     warnings: Collection[str] = ()
+    is_sample: bool = False
 
 
 class LokiLogs:
@@ -102,6 +104,28 @@ class LokiLogs:
         """
         start, end = math.ceil(window.start.timestamp()), int(min(window.end.timestamp(), self._now()))
         return await self._cache.get((start, end // _SECONDS), lambda: self._read(start, end))
+
+    async def routine_logs(self, suspect: Suspect, window: Window) -> tuple[LogRecord, ...]:
+        """Return a service's lines other than errors and warnings, up to `MOST_LINES` for each part of the window.
+
+        Raises:
+            SourceUnavailable: No label identifies a service.
+        """
+        start, end = math.ceil(window.start.timestamp()), int(min(window.end.timestamp(), self._now()))
+        names = {each.lower() for each in (suspect.service, *suspect.aliases)}
+        reads = []
+        for group in await self._groups(start, end):
+            own = [
+                each for each in group.values if (self._services.name_of({group.label: each}) or "").lower() in names
+            ]
+            parts = _parts(start, end, PARTS) if own else []
+            reads += [self._first_lines(f"{group.only(own)} {OTHERS}", group, *part, MOST_LINES) for part in parts]
+        gaps: list[Gap] = []
+        found = await self._all(reads, time.monotonic() + READ_SECONDS, gaps) if reads else []
+        records = await asyncio.to_thread(
+            lambda: [replace(each, service=suspect.service) for each in self._records(found)]
+        )
+        return Incomplete(records, gaps) if gaps else tuple(records)
 
     async def probe(self) -> tuple[dict[str, int], list[Gap]]:
         """Test the connection by sending each error query that an investigation would use.
@@ -202,8 +226,12 @@ class LokiLogs:
                 yield self._sample(f"{group.only(names)} {OTHERS}", group, max(first, last - SAMPLE_SECONDS), last)
 
     async def _sample(self, query: str, group: StreamGroup, start: int, end: int, most: int = SAMPLE_LINES) -> _Read:
+        return replace(await self._first_lines(query, group, start, end, most), is_sample=True)
+
+    async def _first_lines(self, query: str, group: StreamGroup, start: int, end: int, most: int) -> _Read:
         warnings: set[str] = set()
-        return _Read(group, tuple(await self._client.lines(query, start, end, most, warnings)), warnings=warnings)
+        streams = tuple(await self._client.lines(query, start, end, most, warnings))
+        return _Read(group, streams, warnings=warnings, is_sample=_sizes(group, streams).total() >= most)
 
     async def _all(self, reads: Sequence[Awaitable[_Read]], deadline: float, gaps: list[Gap]) -> list[_Read]:
         """Return the results that arrive before the deadline, and add gaps for the reads that failed."""
@@ -234,10 +262,12 @@ class LokiLogs:
 
     def _records(self, reads: Sequence[_Read]) -> list[LogRecord]:
         found: list[LogRecord] = []
-        for stream in (stream for read in reads for stream in read.streams):
+        for read, stream in ((each, stream) for each in reads for stream in each.streams):
             service = self._services.name_of(stream.labels)
             if service is not None:
-                found += read_stream(stream, service, self._client.name)
+                records = read_stream(stream, service, self._client.name)
+                is_partial = read.is_sample or stream.labels.get(read.group.label) in read.cut
+                found += as_sample(records) if is_partial else records
         return sorted(found, key=lambda record: record.at)
 
     def _left_out(self, complaints: Sequence[_Read]) -> Iterator[Gap]:

@@ -8,7 +8,7 @@ import httpx
 
 from ...domain.breaker import Breaker
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import LogRecord, Window
+from ...domain.telemetry import LogRecord, Suspect, Window
 from ..http_source import HttpSource
 from ..json_api import REQUEST_SECONDS, checked_user
 from ..prometheus.queries import load_queries
@@ -64,6 +64,10 @@ class LokiSource(HttpSource):
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return the errors and warnings of a window, and a sample of the other lines."""
         return await self._tracked(self._logs.logs(window), "{} log lines read")
+
+    async def routine_logs(self, suspect: Suspect, window: Window) -> tuple[LogRecord, ...]:
+        """Return a service's lines other than errors and warnings."""
+        return await self._logs.routine_logs(suspect, window)
 
     async def check(self) -> SourceState:
         """Check the source by running the error queries, and return its state."""

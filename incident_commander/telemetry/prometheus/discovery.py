@@ -3,7 +3,7 @@
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from itertools import islice
 
@@ -13,8 +13,8 @@ from ...domain.telemetry import Details, Gap, Suspect
 from ...domain.texts.messages import some_of
 from ..json_api import ApiError
 from ..ttl_cache import TtlCache
-from .client import Metadata, PrometheusClient, RangeAnswer, batched, partial_gaps
-from .families import Labels, Scraped, common_labels, comparable, instance_of, target_of
+from .client import Metadata, PrometheusClient, RangeAnswer, RangeSeries, batched, partial_gaps
+from .families import Labels, Scraped, common_labels, comparable, constants, instance_of, target_of
 from .instances import read_instances
 from .metrics import KEPT_SECONDS, KNOWN_SECONDS, Server
 from .naming import escaped
@@ -47,6 +47,8 @@ _OF_PROCESS = ("go_", "process_")
 """The prefixes of metrics that describe an exporter's own process rather than the system that it monitors."""
 _NARROW = "restrict what is read with IC_PROMETHEUS_MATCH"
 _CACHED = 96
+_CONSTANT_INTERVALS = 12
+"""A constant series is read at the ends of this many intervals, which shows roughly when it existed."""
 _NAMED = 3
 
 
@@ -93,9 +95,14 @@ class Discovery:
         listings: dict[ServiceName, _Listing] = {}
 
         async def other_series(suspect: Suspect) -> Details:
-            listing = await self._listings.get((suspect, grid.first), lambda: self._list(suspect, grid, server))
-            listings[suspect.service] = listing
-            return await self._series.get((suspect, grid), lambda: self._read(suspect.service, listing, grid, server))
+            key, service = replace(suspect, wants_constants=False), suspect.service
+            listing = await self._listings.get((key, grid.first), lambda: self._list(key, grid, server))
+            listings[service] = listing
+            changing = await self._series.get((key, grid), lambda: self._read(service, listing, grid, server))
+            if not suspect.wants_constants:
+                return changing
+            read = partial(self._constants, service, listing, grid, server, changing)
+            return Details.of([changing, await self._or_gap(f"the constant metrics of {service}", read)])
 
         found = await asyncio.gather(
             *(self._or_gap(f"the other metrics of {each.service}", partial(other_series, each)) for each in suspects)
@@ -180,18 +187,26 @@ class Discovery:
             return Details(gaps=listing.gaps)
         metadata = await self._metadata.get(None, lambda: metadata_of(self._client))
         answers = await asyncio.gather(*(self._changing(each, listing.limits, grid) for each in listing.selectors))
-        raw = [
-            series
-            for answer in answers
-            for series in answer.series
-            if series.values.size
-            and listing.owner.owns(series.labels)
-            and not _of_exporter(series.labels, listing.exporters)
-        ]
+        raw = _own_series(answers, listing)
         scraped = Scraped(service, self._client.name, metadata, listing.common, server.pace.ahead, listing.limits)
         found = await asyncio.to_thread(lambda: tuple(comparable(raw, grid, scraped)))
         partial = partial_gaps("details", (warning for answer in answers for warning in answer.warnings))
         return Details(discovered=found, gaps=tuple(dict.fromkeys((*listing.gaps, *partial))))
+
+    async def _constants(
+        self, service: ServiceName, listing: _Listing, grid: Grid, server: Server, changing: Details
+    ) -> Details:
+        """Read the series that are not among the `changing` ones, at a few times."""
+        step = grid.step * max(1, (grid.last - grid.first) // grid.step // _CONSTANT_INTERVALS)
+        coarse = replace(grid, first=grid.last - (grid.last - grid.first) // step * step, step=step)
+        metadata = await self._metadata.get(None, lambda: metadata_of(self._client))
+        answers = await asyncio.gather(
+            *(self._client.range(each, coarse.first, coarse.last, step) for each in listing.selectors)
+        )
+        scraped = Scraped(service, self._client.name, metadata, listing.common, server.pace.ahead)
+        found = await asyncio.to_thread(lambda: tuple(constants(_own_series(answers, listing), coarse, scraped)))
+        known = {(each.metric, each.instance) for each in changing.discovered}
+        return Details(constant=tuple(each for each in found if (each.metric, each.instance) not in known))
 
     async def _changing(self, selector: str, limits: frozenset[str], grid: Grid) -> RangeAnswer:
         """Read the selected series.
@@ -211,6 +226,17 @@ class Discovery:
             if error.down:
                 raise
             return await self._client.range(selector, grid.first, grid.last, grid.step)
+
+
+def _own_series(answers: Sequence[RangeAnswer], listing: _Listing) -> list[RangeSeries]:
+    return [
+        series
+        for answer in answers
+        for series in answer.series
+        if series.values.size
+        and listing.owner.owns(series.labels)
+        and not _of_exporter(series.labels, listing.exporters)
+    ]
 
 
 def _is_limit(name: str, metadata: Mapping[str, Metadata]) -> bool:

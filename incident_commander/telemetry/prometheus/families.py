@@ -88,7 +88,7 @@ def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iter
         elif _is_counter(name, values, scraped.metadata):
             about = about or scraped.metadata.get(family)
             values = rate(key)
-            unit = "per_second" if end == "count" else RATE_UNITS.get(_unit(name, about), "per_second")
+            unit = _rate_unit(name, about)
         elif _is_clock(values, grid.step):
             continue
         else:
@@ -106,6 +106,33 @@ def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iter
                 instance=instance,
                 help=about.help[:LONGEST_HELP] if about else "",
             )
+
+
+def constants(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iterator[MetricSeries]:
+    """Yield the series that have the same value at every time of the grid. Such a counter has a rate of zero."""
+    times = np.arange(grid.first, grid.last + grid.step / 2, grid.step)
+    rows = _rows(raw, times, scraped)
+    for (name, labels, instance), values in rows.items():
+        family, _, end = name.rpartition("_")
+        known, about = np.isfinite(values), scraped.metadata.get(name) or scraped.metadata.get(family)
+        is_counter = _is_counter(name, values, scraped.metadata)
+        has_no_mean = end == "sum" and (f"{family}_count", labels, instance) in rows
+        has_enough_samples = known.sum() >= (2 if is_counter else 1)  # A rate needs two.
+        if has_no_mean or not has_enough_samples or np.ptp(values[known]):
+            continue
+        unit, level = _unit(name, about), values[known]
+        if is_counter:
+            unit, level = _rate_unit(name, about), np.zeros(level.size)
+        yield MetricSeries(
+            service=scraped.service,
+            metric=name + labels,
+            unit=unit,
+            timestamps=times[known] - scraped.ahead,
+            values=level,
+            source=scraped.source,
+            instance=instance,
+            help=about.help[:LONGEST_HELP] if about else "",
+        )
 
 
 def instance_of(labels: Labels) -> str:
@@ -208,6 +235,10 @@ def _is_clock(values: FloatArray, step: float) -> bool:
 def _unit(name: str, about: Metadata | None) -> str:
     words = (about.unit if about else "", *reversed(name.removesuffix("_total").split("_")))
     return next((UNITS[word] for word in words if word in UNITS), "count")
+
+
+def _rate_unit(counter: str, about: Metadata | None) -> str:
+    return "per_second" if counter.endswith("_count") else RATE_UNITS.get(_unit(counter, about), "per_second")
 
 
 def _varies(values: FloatArray) -> bool:

@@ -97,6 +97,7 @@ class _RenamingDetails:
             found,
             instances=tuple(_renamed(found.instances, names)),
             discovered=tuple(_renamed(found.discovered, names)),
+            constant=tuple(_renamed(found.constant, names)),
         )
 
 

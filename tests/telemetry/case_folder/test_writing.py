@@ -134,3 +134,12 @@ def test_changes_lines_and_samples_of_any_text_survive(
     assert [(each.service, each.metric, each.values.tolist()) for each in again.metrics] == [
         (each.service, each.metric, each.values.tolist()) for each in metrics
     ]
+
+
+def test_constant_series_and_the_marks_of_sampled_lines_are_read_back(tmp_path: Path) -> None:
+    case = read_case(small_case(tmp_path / "one"))
+    first, *others = case.observations.logs
+    logs = (replace(first, is_sampled=True), *others)
+    seen = replace(case.observations, constant=case.observations.metrics[:1], logs=logs)
+    write_case(tmp_path / "other", replace(case, observations=seen))
+    assert_same(seen, read_case(tmp_path / "other").observations)

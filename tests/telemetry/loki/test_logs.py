@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from incident_commander.bench.sources import LONG_LINES
-from incident_commander.domain.telemetry import Incomplete, Window
+from incident_commander.domain.telemetry import Incomplete, Suspect, Window
 from incident_commander.telemetry.log_parsing.records import fields_in
 from incident_commander.telemetry.loki import LokiAt, LokiSource
 
@@ -182,3 +182,17 @@ async def test_lines_that_were_read_count_if_the_rest_fails(loki: FakeLoki, sour
 @pytest.mark.parametrize("line", LONG_LINES, ids=range(len(LONG_LINES)))
 def test_a_long_line_that_is_not_logfmt_is_plain_text(line: str) -> None:
     assert fields_in(line) is None
+
+
+async def test_the_routine_lines_of_a_service_without_errors_can_be_read(loki: FakeLoki, source: LokiSource) -> None:
+    loki.push(ago(9), "ERROR pool exhausted", app="cart")
+    loki.push(time.time() - 5, "cart served", app="cart")
+    loki.push(ago(8), "index refreshed", app="search-v2")
+    usual = await source.logs(window())
+    assert [(each.message, each.is_sampled) for each in usual] == [
+        ("ERROR pool exhausted", False),
+        ("cart served", True),
+    ]
+    (line,) = await source.routine_logs(Suspect("search", aliases=("search-v2",)), window())
+    assert (line.service, line.message, line.is_sampled) == ("search", "index refreshed", False)
+    assert await source.routine_logs(Suspect("nobody"), window()) == ()

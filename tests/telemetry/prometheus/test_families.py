@@ -4,7 +4,7 @@ import numpy as np
 
 from incident_commander.domain.base import ServiceName
 from incident_commander.telemetry.prometheus.client import RangeSeries
-from incident_commander.telemetry.prometheus.families import Scraped, comparable
+from incident_commander.telemetry.prometheus.families import Scraped, comparable, constants
 from incident_commander.telemetry.prometheus.pace import Grid
 
 GRID = Grid(first=0, last=600, step=15, reach=60)
@@ -31,3 +31,11 @@ def test_one_counter_that_stops_while_another_rises_is_a_drop():
 
 def test_a_service_whose_counters_all_stop_is_a_drop():
     assert last_rates(orders_total=stopping(90), views_total=stopping(90)) == {"orders_total": 0, "views_total": 0}
+
+
+def test_a_constant_gauge_keeps_its_value_and_a_constant_counter_has_no_rate():
+    same = np.full(TIMES.size, 7.0)
+    values = {"max_workers": same, "errors_total": same, "wait_sum": same, "wait_count": same, "queue_depth": TIMES}
+    raw = [RangeSeries(labels={"__name__": name}, timestamps=TIMES, values=own) for name, own in values.items()]
+    found = constants(raw, GRID, Scraped(ServiceName("cart"), "Prometheus", {}, {}, 0.0))
+    assert {each.metric: each.values[-1] for each in found} == {"max_workers": 7, "errors_total": 0, "wait_count": 0}

@@ -41,8 +41,8 @@ async def run(server: tuple[Past, str], query: str, world: str = "shop") -> Sect
         environment = with_prometheus(Sources(), source).live(DenyAll())
         case = SimpleNamespace(observations=Observations(past.window, past.window.end - timedelta(minutes=10)))
         onset = case.observations.onset_hint
-        assert tools_for(case, environment, onset, within=["shop"]) == ()
-        (tool,) = tools_for(case, environment, onset)
+        assert "query_metrics" not in [each.name for each in tools_for(case, environment, onset, within=["shop"])]
+        (tool,) = (each for each in tools_for(case, environment, onset) if each.name == "query_metrics")
         return await tool.run({"query": query})
 
 
@@ -50,7 +50,7 @@ async def test_series_of_this_environment_are_lines_that_can_be_cited(server: tu
     found = await run(server, "queue_depth")
     assert [line.rpartition(" at ")[0] for line in found.lines] == [
         'queue_depth{queue="mail",world="shop"}: 3 before, 900 since, 900',
-        'queue_depth{queue="audit",world="shop"}: 7 before, 7 since, 7',
+        'queue_depth{queue="audit",world="shop"}: unchanged at 7, last measured',
     ]
     shown = Shown(Masks())
     shown.show([found], 3000)
@@ -64,7 +64,7 @@ async def test_series_of_this_environment_are_lines_that_can_be_cited(server: tu
 )
 async def test_rates_comparisons_and_units_are_allowed(server: tuple[Past, str], query: str, value: str) -> None:
     (line,) = (await run(server, query)).lines
-    assert line.startswith(f"The result: {value} before, {value} since")
+    assert line.startswith(f"The result: unchanged at {value},")
 
 
 async def test_a_series_that_ended_shows_the_time_of_its_last_value(server: tuple[Past, str]) -> None:
