@@ -10,7 +10,7 @@ from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.agents.cures import defects_seen
 from incident_commander.agents.model_fixes import possible_fixes
 from incident_commander.domain.model_investigation import SuggestedCause
-from incident_commander.domain.telemetry import AlertSignal, MetricSeries
+from incident_commander.domain.telemetry import AlertSignal, MetricSeries, ReleaseStep
 
 from . import test_cluster_cures as cluster
 from .shop import BROKE, CHECKOUT, DATABASE, GATEWAY, NOW, OVERLOADED, SEARCH, Shop, deploy, errors
@@ -133,6 +133,11 @@ def test_a_change_alone_is_evidence_only_if_it_was_read_from_its_source_and_came
         case = replace(case, incident=case.incident.updated({"services": (GATEWAY,)}))
         assert "rollback" in [each.action.name for each in listed(case, CHECKOUT, "bad_deploy")]
         assert supported(case, "bad_deploy") == expected
+
+
+def test_instances_that_are_replaced_during_the_problem_do_not_make_an_old_release_recent():
+    old = RELEASE.updated({"at": BROKE - timedelta(minutes=35), "steps": (ReleaseStep(finished=BROKE),)})
+    assert supported(case_of(changes=(old,)), "bad_deploy") == []
 
 
 def test_errors_that_a_dead_dependency_explains_are_no_evidence_against_a_release():

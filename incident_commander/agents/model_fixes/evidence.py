@@ -68,12 +68,18 @@ def _has_other_culprit(candidate: Candidate, facts: Facts) -> bool:
     """Return whether a plan rests on timing alone, although the target's state shows the harm of another change."""
     if candidate.defect is not None or candidate.change is None:
         return False
-    defects = (each.defect for each in facts.about(candidate.action.target) if each.defect)
-    culprits = {reference for each in defects for reference in (each.rollout, each.change) if reference}
+    culprits = facts.harmful_changes(candidate.action.target)
     return bool(culprits) and candidate.change.reference not in culprits
 
 
 def _span(change: Change) -> tuple[float, float]:
-    """Return when a change began and finished taking effect, in seconds since the epoch."""
-    times = [change.at.timestamp(), *(step.finished.timestamp() for step in change.steps)]
-    return min(times), max(times)
+    """Return when a change began and finished taking effect, in seconds since the epoch.
+
+    A step after a long pause is no part of the rollout. The platform was replacing instances that had failed.
+    """
+    started, *later = sorted((change.at.timestamp(), *(step.finished.timestamp() for step in change.steps)))
+    finished = started
+    for at in later:
+        if at - finished <= MAX_SECONDS_AFTER_CHANGE:
+            finished = at
+    return started, finished

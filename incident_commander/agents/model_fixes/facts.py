@@ -72,8 +72,10 @@ class Facts:
 
     def __init__(self, telemetry: Observations, alerting: Mapping[ServiceName, datetime]) -> None:
         self.reading = IncidentReading(first_hand(telemetry), alerting)
-        # Log lines cannot show a fault, but they can show that a component which seems to be down is still running.
-        self._running = {each.about for each in reading_of(telemetry).observations if each.kind == "unmonitored"}
+        # Log lines never speak for an action, but they can speak against one, such as by showing that a process runs.
+        everything = reading_of(telemetry)
+        self._running = {each.about for each in everything.observations if each.kind == "unmonitored"}
+        self._harmful_defects = [each.stored for each in everything.defects if not each.is_latent]
         self._all = [*self._defects(), *self._observations(), *self._leads(), *self._metrics(), *self._changes()]
 
     def about(self, service: ServiceName) -> list[Fact]:
@@ -83,6 +85,11 @@ class Facts:
             if fact.service == service and not (fact.sign in STOPPED and service in self._running):
                 by_sign.setdefault(fact.sign, []).append(fact)
         return [fact for same in by_sign.values() for fact in _without_repetitions(same)]
+
+    def harmful_changes(self, service: ServiceName) -> set[str]:
+        """Return the references of the changes that have left a defect in a component."""
+        own = (each for each in self._harmful_defects if each.service == service)
+        return {reference for each in own for reference in (each.rollout, each.change) if reference}
 
     def is_passed_on(self, fact: Fact) -> bool:
         """Return whether a fact is explained by a dependency that has stopped, is full or is locked."""
