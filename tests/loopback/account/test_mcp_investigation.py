@@ -3,6 +3,8 @@
 import httpx2
 import pytest
 
+from incident_commander.response.wider_telemetry import WiderTelemetry
+
 from ...access.team import URL, team_in
 from ...api.acting import ACTING
 from ...views.asking import LINE, with_logs
@@ -41,13 +43,21 @@ async def test_our_tools_give_masked_results_and_the_operators_tools_are_not_pas
         assert {each.name for each in (await client.list_tools()).tools} == READING | TELEMETRY | {"propose_action"}
         overview, logs = await read("read_overview"), await read("search_logs", component="orders")
         runbook, changes = await read("search_runbooks", **QUERY), await read("read_changes")
-        assert await read("search_logs", containing="zebra") == "Nothing was found."
+        assert "[Nothing was found.]" in await read("search_logs", containing="zebra")
         assert "Unknown tool" in await refusal(client, "mcp_flags_list", incident)
     assert all(each in overview for each in ("ordersDown of orders fires", "salary export", "write to [EMAIL_2]"))
     assert (f"{LINE} for [EMAIL_1]" in logs, "payroll" in logs, "salary tables" in changes) == (True, False, True)
     assert "write to [EMAIL_2]" in runbook
     assert "@example.com" not in overview + logs + runbook
     assert ("flags" in overview, (tmp_path / "started").exists()) == (False, False)
+
+
+async def test_the_calls_of_an_assistant_share_one_budget_of_queries(team, monkeypatch):
+    monkeypatch.setattr(WiderTelemetry, "signals", frozenset({"changes"}))
+    arguments = {"incident_id": await team.incident("orders"), "minutes": 600}
+    async with client_of(team) as client:
+        for left in (7, 6):
+            assert f"Queries left: {left}." in (await called(client, "read_changes", arguments))["result"]
 
 
 async def test_the_tools_need_a_token_with_the_right_to_respond_for_all_services(team):
@@ -68,7 +78,7 @@ async def test_a_call_that_cannot_be_answered_says_why(team):
     async with client_of(team) as client:
         for tool, arguments, said in (
             ("read_overview", {"incident_id": "inc-none"}, "inc-none"),
-            ("search_logs", {"component": "billing"}, "There are no log lines of that component."),
+            ("search_logs", {"component": "billing"}, "There are no log lines of that component in the data"),
             ("search_logs", {"containing": "x" * 201}, "at most 200 characters"),
             ("read_traces", {}, "There is no data for read_traces"),
             ("query_metrics", {"query": "up"}, "There is no data for query_metrics"),

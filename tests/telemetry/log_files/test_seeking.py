@@ -95,6 +95,7 @@ async def test_a_sample_keeps_proportions_and_rare_errors(tmp_path: Path, monkey
     records = await read(tmp_path, b"".join(lines))
     counts = Counter((record.level, record.at >= AT) for record in records)
     assert reasons(records) == ["web logged 1,201 warnings and errors, so they were sampled"]
+    assert all(record.is_sampled for record in records)
     assert counts["FATAL", True] == 1
     assert counts["ERROR", True] == pytest.approx(3 * counts["ERROR", False], rel=0.1)
     assert 200 < len(records) <= 250

@@ -114,6 +114,21 @@ async def test_every_series_of_a_suspect_that_changes_is_read_as_a_rate_a_mean_o
     assert found.gaps == ()
 
 
+async def test_constant_series_are_read_only_on_request_and_only_in_this_environment(server) -> None:
+    past, url = server
+    assert (await details(url, past.window, "cart")).constant == ()
+    source = PrometheusSource(PrometheusAt(url, match='world="shop"'))
+    try:
+        found = await source.details([Suspect(ServiceName("cart"), wants_constants=True)], past.window)
+    finally:
+        await source.close()
+    assert ends(found.constant) == {
+        ('jobs_waiting{lane="print"}', "a:80"): ("count", 3, 3),
+        ("up", "a:80"): ("count", 1, 1),
+        ("up", "b:80"): ("count", 1, 1),
+    }
+
+
 async def test_a_counter_reset_is_not_a_spike(server) -> None:
     past, url = server
     [sent] = [s for s in (await details(url, past.window, "cart")).discovered if s.metric == "sent_bytes_total"]

@@ -108,3 +108,17 @@ async def test_too_many_series_are_not_read(server: tuple[Past, str], monkeypatc
     monkeypatch.setattr(signals, "MOST_SERIES", 29)
     with pytest.raises(ToolError, match="it selects 30 series, and the limit for its range is 29"):
         await run(server, "sum(shard_lag)")
+
+
+async def test_a_query_can_begin_before_the_collected_window(server: tuple[Past, str]) -> None:
+    past, url = server
+    onset = past.window.end - timedelta(minutes=10)
+    late = Observations(past.window.updated({"start": onset + timedelta(minutes=2)}), onset)
+    async with source_at(url, "shop") as source:
+        environment = with_prometheus(Sources(), source).live(DenyAll())
+        *_, tool = tools_for(SimpleNamespace(observations=late), environment, onset)
+        narrow, wide = [await tool.run({"query": "queue_depth", "minutes": each}) for each in (0, 15)]
+    assert "no value before, 900 since" in narrow.lines[0]
+    assert "3 before, 900 since" in wide.lines[0]
+    assert not any("payroll" in line for line in wide.lines)
+    assert wide.notes[0].endswith("Queries left: 7.")
