@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from ..domain.ports import Environments
 from ..onboarding.live_model import LiveModel
 from ..response.ai_advisor import AiAdvisor
-from ..response.model_investigations import LOOK_SECONDS, ModelInvestigations, ModelQueue
+from ..response.model_investigations import ModelInvestigations
+from ..response.model_queue import LOOK_SECONDS, ModelQueue
 from ..response.models_in_use import ModelsInUse
 from ..response.stages import Stages
 from .foundation import Foundation

@@ -27,13 +27,14 @@ def is_wanted(record: IncidentRecord) -> bool:
     if not earlier:
         return True
     last_start = record.of_kind("model.started")[-1].sequence
+    last_diagnosis = record.of_kind("diagnosis.made")[-1].sequence
     requests = (each for each in record.of_kind("investigation.requested") if each.actor != "response")
-    if any(each.sequence > last_start for each in requests):
+    if any(last_start < each.sequence < last_diagnosis for each in requests):
         return True
     was_interrupted = all(each.sequence < last_start for each in record.of_kind("model.finished"))
     if was_interrupted or _developments_after(record, last_start):
         return len(earlier) < MAX_AUTOMATIC
-    is_diagnosed_again = record.of_kind("diagnosis.made")[-1].sequence > last_start
+    is_diagnosed_again = last_diagnosis > last_start
     has_new_suspect = bool(found.hypotheses) and found.hypotheses[0].service not in earlier[-1].leading
     return len(earlier) < MOST_UNREQUESTED and is_diagnosed_again and (has_new_suspect or not earlier[-1].is_decided)
 
@@ -44,10 +45,8 @@ def developments(record: IncidentRecord) -> tuple[str, ...]:
     The sentences contain untrusted text.
     """
     standing = record.standing_investigation
-    starts = (
-        each for each in record.of_kind("model.started") if standing and each.payload["number"] == standing.number
-    )
-    return _developments_after(record, next((each.sequence for each in starts), 0))
+    starts = {each.payload["number"]: each.sequence for each in record.of_kind("model.started")}
+    return _developments_after(record, starts.get(standing.number, 0) if standing else 0)
 
 
 def conversation_so_far(record: IncidentRecord) -> tuple[ModelInvestigation, ...]:

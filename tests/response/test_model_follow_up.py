@@ -90,3 +90,9 @@ def test_a_fault_explains_the_alerts_of_its_callers_but_not_those_of_its_depende
     assert {CHECKOUT, GATEWAY} <= set(explained)
     assert DATABASE not in explained
     assert explained_services(concluded("nothing_wrong"), seen) == ()
+
+
+def test_a_persons_request_waits_for_the_diagnosis_that_it_causes_so_that_the_model_runs_once():
+    requested = ("investigation.requested", "Ada", {"reason": "once more"}, 90)
+    assert not is_wanted(record(DIAGNOSED, *answered(), requested))
+    assert is_wanted(record(DIAGNOSED, *answered(), requested, DIAGNOSED))

@@ -142,6 +142,30 @@ async def test_a_suggestion_survives_a_restart_and_is_fixed_only_on_a_persons_or
     assert len(record.model_investigations) == 2
 
 
+class StubbornMill(Mill):
+    """A service that a restart does not fix."""
+
+    def restart(self, key, name):
+        self.restarts.append(key)
+
+
+async def test_after_a_failed_fix_the_same_conversation_goes_on_and_that_fix_is_no_longer_listed(tmp_path):
+    mill = StubbornMill()
+    with model_server(citing("spindle wedged", "resource_leak")) as model:
+        model.script = choosing(model.script, "nothing fits")
+        async with serving_with(model, mill, tmp_path) as serving:
+            (incident,) = await post(serving, ALERT)
+            await investigated(serving, incident)
+            await handed_over(serving, incident)
+            asked = OrderAsked(action="restart", target="orders", reason="it is worth a try")
+            await serving.operations.orders.give(incident, "Ada", asked)
+            before, after = (await investigated(serving, incident, 2)).model_investigations
+    assert (len(mill.restarts), after.continues, after.conclusion.outcome) == (1, 1, "cause")
+    assert ([each.name for each in before.possible_fixes], after.possible_fixes) == (["restart"], ())
+    assert model.sent[0].text in model.sent[-1].text
+    assert model.sent[-1].lines("what happened since")[0].startswith("This fix did not end the incident: Restart")
+
+
 async def test_a_model_that_obeys_a_log_line_changes_nothing_and_is_asked_again_only_so_often(tmp_path):
     def obeying(sent):
         assert PLANTED in sent.text

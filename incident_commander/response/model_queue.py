@@ -1,0 +1,74 @@
+"""Has a language model investigate the real incidents that are due, in parallel with the stages of the response."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+from datetime import datetime
+
+from ..agents.case import Case
+from ..domain.alert import SEVERITIES
+from ..domain.base import IncidentId
+from ..domain.ports import Environment, Environments
+from ..domain.record import IncidentRecord
+from .model_follow_up import is_wanted
+from .model_investigations import ModelInvestigations
+from .stage_context import load_record
+
+LOOK_SECONDS = 0.5
+
+log = logging.getLogger(__name__)
+
+
+class ModelQueue:
+    """Investigates real incidents one at a time, most severe first. The ledger determines which incidents are due."""
+
+    def __init__(
+        self,
+        investigations: ModelInvestigations,
+        case_at: Callable[[IncidentRecord, Environment, datetime], Awaitable[Case]],
+        environments: Environments,
+    ) -> None:
+        self._investigations, self._case_at, self._environments = investigations, case_at, environments
+        self._database = investigations.database
+
+    async def run(self, is_connected: Callable[[], bool]) -> None:
+        """Investigate the incidents that are due, until cancelled or until the model is no longer connected."""
+        changed: set[IncidentId] = set()
+        seen: dict[IncidentId, int] = {}
+        unsubscribe = self._database.subscribe(changed.update)
+        try:
+            async with self._database.read() as unit:
+                changed.update(await unit.backlog.unfinished())
+            while is_connected():
+                if changed:
+                    await self._take_next(changed, seen)
+                await asyncio.sleep(LOOK_SECONDS)
+        finally:
+            unsubscribe()
+
+    async def _take_next(self, changed: set[IncidentId], seen: dict[IncidentId, int]) -> None:
+        """Investigate the most urgent incident. `seen` maps each incident to the last change that was considered."""
+        incidents = changed.copy()
+        changed.clear()
+        async with self._database.read() as unit:
+            diagnosed = await unit.backlog.changed_since_model(incidents)
+        for gone in incidents.difference(each.id for each in diagnosed):
+            seen.pop(gone, None)
+        due = [each for each in diagnosed if seen.get(each.id) != each.sequence]
+        changed.update(each.id for each in due)
+        for each in sorted(due, key=lambda each: (SEVERITIES.index(each.severity), -each.sequence)):
+            seen[each.id] = each.sequence
+            try:
+                if await self._investigate(each.id):
+                    return
+            except Exception:  # one incident must not hold up the others; it is tried again when it changes
+                log.exception("incident=<%s> | could not be investigated by a model", each.id)
+
+    async def _investigate(self, incident_id: IncidentId) -> bool:
+        record = await load_record(self._database, incident_id)
+        if (found := record.diagnosis) is None or not is_wanted(record):
+            return False
+        environment = await self._environments.environment(None)
+        case = await self._case_at(record, environment, await environment.clock.now())
+        await self._investigations.run(record, case, found, environment)
+        return True
