@@ -21,6 +21,7 @@ _ARITHMETIC: dict[str, Callable[[float, float], float]] = {
     "*": operator.mul,
     "/": operator.truediv,
 }
+_SCALED_UNITS = {("ratio", 100.0): "percent", ("seconds", 1000.0): "ms"}
 _RATES = ("rate", "irate", "deriv")
 _COUNTS = ("changes", "resets", "count_over_time")
 _KEEP_UNIT = re.compile(
@@ -172,14 +173,31 @@ def _unit_of_call(call: promql.Call) -> str:
 
 def _unit_of_arithmetic(expression: promql.BinaryExpr) -> str:
     name, left, right = str(expression.op), expression.lhs, expression.rhs
-    factor, scaled = (_constant(left), right) if _constant(left) is not None else (_constant(right), left)
-    if name == "*" and factor is not None:
-        return {("ratio", 100.0): "percent", ("seconds", 1000.0): "ms"}.get((_unit(scaled), factor), "")
-    if name == "/" and factor is None:
-        if _first_metric(left).endswith("_sum") and _first_metric(right).endswith("_count"):
-            return _unit_of_first_metric(left)
-        return "ratio" if _unit(left) == _unit(right) else ""
+    factor, scaled = _factor_of(expression)
+    if factor is not None:
+        return _SCALED_UNITS.get((_unit(scaled), factor), "")
+    if name == "/" and _constant(left) is None and _constant(right) is None:
+        # PromQL reads `100 * used / limit` as `(100 * used) / limit`.
+        factor, dividend = _factor_of(left)
+        unit = _unit_of_quotient(dividend, right)
+        return unit if factor is None else _SCALED_UNITS.get((unit, factor), "")
     return "" if name in ("*", "/", "%", "^") else _unit(left) or _unit(right)
+
+
+def _factor_of(expression: promql.Expr) -> tuple[float | None, promql.Expr]:
+    """Split a product into its constant factor and the rest. Any other expression has no factor."""
+    product = _bare(expression)
+    if isinstance(product, promql.BinaryExpr) and str(product.op) == "*":
+        for constant, rest in ((product.lhs, product.rhs), (product.rhs, product.lhs)):
+            if (factor := _constant(constant)) is not None:
+                return factor, rest
+    return None, expression
+
+
+def _unit_of_quotient(dividend: promql.Expr, divisor: promql.Expr) -> str:
+    if _first_metric(dividend).endswith("_sum") and _first_metric(divisor).endswith("_count"):
+        return _unit_of_first_metric(dividend)
+    return "ratio" if _unit(dividend) == _unit(divisor) else ""
 
 
 def _first_metric(expression: promql.Expr) -> str:
