@@ -259,7 +259,8 @@ def side_effect(action: ActionName, target: str) -> str:
 
 def action_view(record: IncidentRecord) -> ActionView:
     """Return the view of the action that carried out the certified plan."""
-    tally, authorisation, approval = record.tally, record.authorisation, record.approval
+    tally, authorisation = record.tally, record.authorisation
+    approval = next((each for each in reversed(record.approvals) if each.proposal is None), None)
     requested, refused = record.latest("action.requested"), record.latest("action.refused", "action.unknown")
     chosen, receipt = record.chosen, record.receipt
     view = ActionView(

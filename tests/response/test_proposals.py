@@ -25,12 +25,13 @@ from incident_commander.response.stage_context import open_context
 from incident_commander.store.manual_changes import append
 from incident_commander.views.card.content import summary_of
 from incident_commander.views.card.html import approval_page
+from incident_commander.views.limited import record_within
 from incident_commander.views.model.suggestions import suggestions_view
 from incident_commander.views.operator import approval_rows
 
 from ..actions.sites import approval, says
 from ..conclusions import CITED, COMMAND, cause, concluded, events_of, has_model_text
-from ..consensus.ballot_box import INCIDENT
+from ..consensus.ballot_box import INCIDENT, NOW
 from ..ui.story import alert
 from .scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
 
@@ -261,6 +262,22 @@ async def test_a_denial_of_a_proposal_that_the_agents_have_since_joined_denies_b
     assert [each.proposed_by for each in (await idle.agents_ask()).options] == ["both"]
     await idle.answer(first, "denied")
     assert (await idle.approvals.pending(), idle.deliver.call_args.args[1].plan) == ((), plan().digest)
+
+
+async def test_a_proposal_does_not_hold_up_a_fix_that_the_agents_may_run_themselves(idle):
+    await idle.stages.trust.put("scale_out", "live", "auto", "Ada", "it always works")
+    asked, idle.world.clock.at = await idle.model_proposes(), NOW
+    assert (await idle.world.run("authorise", "execute")).actions_taken == (SCALED,)
+    assert (await idle.pending(), await idle.states()) == (None, ["expired"])
+    with pytest.raises(NotAwaiting):
+        await idle.answer(asked)
+
+
+async def test_only_readers_of_all_services_see_the_models_reason(idle):
+    await idle.model_proposes()
+    limited = record_within(await idle.world.record(), ("orders",))
+    assert COMMAND in await idle.page_says()
+    assert not has_model_text(str([each.payload for each in limited.events]))
 
 
 async def test_messages_and_the_card_label_it_and_show_objections_but_none_of_the_models_words(desk):

@@ -1,0 +1,115 @@
+"""A model's fix goes from a real alert through an approval to a verified action, although the server keeps stopping."""
+
+import asyncio
+from dataclasses import replace
+from unittest.mock import AsyncMock
+
+import numpy as np
+import pytest
+
+from incident_commander.domain.ballot import VOTERS
+from incident_commander.domain.model_investigation import ModelFix
+from incident_commander.domain.model_proposals import proposal_outcomes
+from incident_commander.domain.telemetry import MetricSeries
+from incident_commander.response.stage_context import load_record
+from incident_commander.store.manual_changes import append
+from incident_commander.telemetry.unconfigured import live_environment
+
+from ..actions.sites import Hands
+from ..agents.shop import OVERLOADED
+from ..conclusions import cause, concluded, events_of
+from ..loopback.receiver import receiving
+from ..reasoning.model_server import model_server
+from ..reasoning.scripted import choosing, citing
+from ..running import wait_until
+from ..store.databases import sqlite_home
+from .scripted import CATALOGUE
+from .serving import ended, first, handed_over, post
+from .test_model_investigations import ALERT, Mill, serving_with
+from .test_recheck import LABELS, POLICY, Watched
+
+pytestmark = pytest.mark.usefixtures("processes")
+
+blaming_a_leak = citing("spindle wedged", "resource_leak")
+
+
+class LeakingMill(Mill):
+    """A mill whose connection pool is full while it fails. The agents would raise the pool, which is not set up."""
+
+    async def metrics(self, window):
+        errors, rate = await super().metrics(window)
+        used = np.where(errors.values > 0.1, 100.0, 20.0)
+        return errors, rate, MetricSeries("orders", "connection_pool_utilization", "percent", errors.timestamps, used)
+
+
+async def requested(serving):
+    async def look():
+        return next(iter(await serving.operations.approvals.pending()), None)
+
+    return await first(serving, look)
+
+
+async def test_a_proposal_survives_restarts_and_investigations_and_runs_once(tmp_path):
+    def was_announced():
+        return "proposed by the model" in str(pager.posted("/page"))
+
+    mill = LeakingMill()
+    with model_server(choosing(blaming_a_leak, "Restart")) as model, receiving() as pager:
+        urls = [pager.url.replace("http", "json") + "/page"]
+        async with serving_with(model, mill, tmp_path, notify_urls=urls) as serving:
+            (incident,) = await post(serving, ALERT)
+            asked = await requested(serving)
+            await asyncio.to_thread(wait_until, was_announced, 120, "the approval request")
+
+        async with serving_with(model, mill, tmp_path) as serving:
+            await serving.manual.investigate(incident, "Ada", "the agents go on while the proposal waits")
+            record = await handed_over(serving, incident, 2)
+            assert (record.incident.status, mill.restarts) == ("awaiting_approval", [])
+            assert (await requested(serving)).plan == asked.plan
+            await serving.operations.approvals.answer(incident, asked.plan, "approved", "Ada", "", shown="")
+
+        async with serving_with(model, mill, tmp_path) as serving:
+            record = await ended(serving, incident)
+    assert (asked.proposed_by, asked.action, len(record.of_kind("approval.requested"))) == ("model", "restart", 1)
+    assert tuple(each.agent for each in record.model_investigations[0].fix.opinions) == VOTERS
+    assert (record.incident.status, record.order.by, len(mill.restarts)) == ("resolved", "Ada", 1)
+    assert [each.state for each in proposal_outcomes(record)] == ["held"]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("denies_first", [False, True])
+async def test_an_approver_can_choose_the_models_fix_while_the_agents_wait(tmp_path, monkeypatch, denies_first):
+    async def both():
+        return next((each for each in await serving.operations.approvals.pending() if each.alternatives), None)
+
+    async def has_acted():
+        record = await load_record(serving.database, incident)
+        return record if record.receipt else None
+
+    watched, hands = Watched(monkeypatch, OVERLOADED), Hands()
+    monkeypatch.setattr("incident_commander.response.stages.register_checks", AsyncMock(return_value=""))
+    (policy := tmp_path / "policy.toml").write_text(
+        POLICY.format("allow") + '[[rules]]\nid = "again"\nactions = ["restart"]\ndecision = "allow"\n'
+    )
+    monkeypatch.setattr(
+        "incident_commander.telemetry.sources.live_environment",
+        lambda *given, **named: replace(live_environment(*given, **named), executor=hands),
+    )
+    async with watched.served(sqlite_home(tmp_path), policy_file=policy):
+        serving = watched.serving
+        (incident,) = await post(serving, LABELS)
+        asked = await requested(serving)
+        restart = CATALOGUE.action("restart", asked.target)
+        plan = (await load_record(serving.database, incident)).plan(asked.plan)
+        fix = ModelFix(plan=plan.updated({"action": restart, "undo": None, "reversible": False}))
+        async with serving.database.write() as unit:
+            for kind, payload in events_of(concluded(cause(asked.target)).updated({"fix": fix})):
+                await append(unit, incident, kind, "diagnosis", payload)
+        (proposal,) = (await first(serving, both)).alternatives
+        if denies_first:
+            await serving.operations.approvals.answer(incident, asked.plan, "denied", "Ada", "it is not the load")
+            await handed_over(serving, incident)
+        await serving.operations.approvals.answer(incident, proposal.plan, "approved", "Ada", "")
+        record = await first(serving, has_acted)
+    statuses = [each.payload["to"] for each in record.of_kind("incident.status_changed")]
+    assert (hands.done, record.order.by, statuses[:2]) == ([restart], "Ada", ["awaiting_approval", "open"])
