@@ -64,7 +64,7 @@ def within_rates(
     )
     if by_policy.decision == "needs_approval":
         return by_policy.model_copy(update={"reason": f"{by_policy.reason} {reason}"})
-    return Authorisation(decision="needs_approval", rule=RATES_RULE, reason=reason)
+    return Authorisation(decision="needs_approval", rule=RATES_RULE, reason=reason, approvers=by_policy.approvers)
 
 
 def with_care_for_proposals(by_policy: Authorisation, spec: ActionSpec) -> Authorisation:

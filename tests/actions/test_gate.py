@@ -279,6 +279,13 @@ async def test_while_an_action_cools_down_a_person_must_agree_to_repeat_it_in_an
     assert len(place.executor.done) == 4
 
 
+async def test_only_the_policys_approvers_may_repeat_an_action_that_is_cooling_down() -> None:
+    place, register = Place(policy=says("allow", approvers=["Grace"])), MemoryRegister()
+    await act(place, register=register)
+    with pytest.raises(Unauthorised, match="It can be approved by Grace"):
+        await act(place, register=register, key="k2", incident_id="inc-2", given=approval())
+
+
 async def test_an_action_hits_the_same_target_so_often_an_hour_and_no_more() -> None:
     place, register = Place(), MemoryRegister()
     for number in range(4):

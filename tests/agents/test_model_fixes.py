@@ -87,6 +87,15 @@ def test_a_metric_that_shows_the_named_fault_is_evidence(case, fault, expected):
     assert supported(case, fault) == expected
 
 
+def test_a_probe_is_evidence_of_a_stopped_service_only_if_it_always_fails_and_no_dead_dependency_explains_that():
+    failing, flapping = (stepping("probe_success_ratio", 1, after, unit="ratio") for after in (0, 0.5))
+    metrics = case_of().observations.metrics
+    assert supported(case_of(metrics=(*metrics, failing)), "service_down") == ["restart"]
+    assert supported(case_of(metrics=(*metrics, flapping)), "service_down") == []
+    behind = case_of(metrics=(*metrics, failing), discovered=(stepping("up", 1, 0, DATABASE),))
+    assert supported(behind, "service_down") == []
+
+
 def test_an_overload_is_evidence_for_scaling_out_but_not_for_another_fault_or_component():
     case = case_of(OVERLOADED.broken)
     assert "scale_out" in supported(case, "overload", SEARCH)

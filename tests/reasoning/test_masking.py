@@ -68,3 +68,8 @@ def test_unmasking_undoes_masking(parts: list[str]) -> None:
 @pytest.mark.timeout(20)
 def test_no_text_makes_masking_slow(piece: str) -> None:
     assert isinstance(Masks().mask(piece), str)
+
+
+def test_a_port_before_a_timestamp_is_not_taken_for_a_card():
+    lines = [f"start time on app1:9100 2026-12-28 {hour:02}:10:21" for hour in range(24)]
+    assert [Masks().mask(each) for each in lines] == lines

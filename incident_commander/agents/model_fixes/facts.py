@@ -31,6 +31,8 @@ _NO_TROUBLE = frozenset(("changed", "setting", "demand", "unmonitored", "monitor
 """The signs that a component also shows while it works well."""
 _HOLD_UP_CALLERS = STOPPED | EXHAUSTED | {"locked"}
 """The signs of a dependency that explain why its callers wait or fail."""
+_MAY_BE_PASSED_ON = ("symptom", "unavailable", "pool", "queue")
+"""The signs in a component's metrics that a failing dependency can cause."""
 _NEVER_FULL_ON_PURPOSE = ("disk", "pool")
 """The resources for which it is a fault to be full all the time. Many programs fill their memory on purpose."""
 
@@ -121,7 +123,7 @@ class Facts:
     def _metrics(self) -> Iterator[Fact]:
         for deviation in self.reading.deviations:
             if sign := _sign_of(deviation):
-                service, is_effect = deviation.series.service, sign in ("symptom", "pool", "queue")
+                service, is_effect = deviation.series.service, sign in _MAY_BE_PASSED_ON
                 yield Fact(service, sentence(deviation), sign, deviation.onset, faults_shown_by(sign), is_effect)
             elif _was_running_out_when_last_read(deviation):
                 yield _of_last_reading(deviation)
@@ -171,9 +173,11 @@ def _of_last_reading(deviation: Deviation) -> Fact:
 
 
 def _sign_of(deviation: Deviation) -> str:
-    """Return the resource that is running out, `demand` or `symptom`, or an empty string for any other deviation."""
+    """Return the resource that is running out, `demand`, `unavailable` or `symptom`, or else an empty string."""
     if not deviation.ongoing:
         return ""
+    if deviation.meaning.kind == "availability" and deviation.meaning.share and deviation.series.values[-1] == 0:
+        return "unavailable"  # Every probe fails.
     if deviation.meaning.kind == "traffic":
         return "demand" if growth_factor(deviation) >= SURGE else ""
     if own_strength(deviation) >= _MIN_RESOURCE_STRENGTH:

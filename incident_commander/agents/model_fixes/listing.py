@@ -37,8 +37,9 @@ def possible_fixes(
         relieved = _relieved(service, context, is_only_fault=len(faults) == 1)
         for candidate in candidates_for(service, fault, relieved, context):
             spec = catalogue[candidate.action.name]
-            if _applies(candidate, spec, case.observations, has_executor=has_executor):
-                fixes.append(_described(candidate, position, fault, spec, facts))
+            fix = _described(candidate, position, fault, spec, facts)
+            if _applies(candidate, spec, case.observations, has_executor=has_executor, is_justified=bool(fix.support)):
+                fixes.append(fix)
                 concerned += (service, *_components_of(candidate))
     shown = (fact.shown for service in dict.fromkeys(concerned) for fact in facts.about(service))
     return PossibleFixes(fixes=tuple(fixes), facts=tuple(dict.fromkeys(shown)))
@@ -58,8 +59,14 @@ def _relieved(service: ServiceName, context: PlanningContext, *, is_only_fault: 
     return tuple(name for name in context.incident.services if is_only_fault or name in dependents)
 
 
-def _applies(candidate: Candidate, spec: ActionSpec, telemetry: Observations, *, has_executor: bool) -> bool:
-    """Return whether an action applies to the kind of component that its target is."""
+def _applies(
+    candidate: Candidate, spec: ActionSpec, telemetry: Observations, *, has_executor: bool, is_justified: bool
+) -> bool:
+    """Return whether an action applies to the kind of component that its target is.
+
+    In a recorded case, a component of unknown kind gets the actions of an application, and those that its own facts
+    call for, such as more storage for a full disk.
+    """
     action = candidate.action
     if candidate.defect is not None or (spec.any_workload and any(check.workload for check in candidate.plan.checks)):
         return True
@@ -69,7 +76,7 @@ def _applies(candidate: Candidate, spec: ActionSpec, telemetry: Observations, *,
     if action.name == "failover" and stated_kind == "unknown":
         return False  # No standby is known.
     kind = telemetry.topology.kind_of(action.target)
-    is_usual = ("api" if kind == "unknown" else kind) in spec.target_kinds
+    is_usual = ("api" in spec.target_kinds or is_justified) if kind == "unknown" else kind in spec.target_kinds
     return is_usual and is_supported(action, frozenset(), telemetry)
 
 

@@ -49,7 +49,7 @@ applied only to text that is sent to external services.
 """
 PERSONAL_DATA: Final[tuple[tuple[str, re.Pattern[str]], ...]] = (
     ("EMAIL", re.compile(r"\b[A-Za-z0-9._%+-]{1,64}@[A-Za-z0-9-]{1,63}(?:\.[A-Za-z0-9-]{1,63}){1,5}\b")),
-    ("CARD", re.compile(r"\b(?:\d[ -]?){12,18}\d\b")),
+    ("CARD", re.compile(r"\b(?:\d[ -]?){12,18}\d\b(?!:\d\d:\d\d)")),  # not a number, a date and an hour
     ("IBAN", re.compile(r"\b[A-Z]{2}\d{2}(?: ?[A-Z0-9]{4}){3,7}(?: ?[A-Z0-9]{1,3})?\b")),
     ("SSN", re.compile(r"\b\d{3}-\d{2}-\d{4}\b")),
     ("PHONE", re.compile(r"(?<![\w+])\+\d{1,3}[ -]?(?:\(\d{1,4}\)|\d{1,4})(?:[ -]?\d{2,4}){2,4}\b")),

@@ -24,6 +24,7 @@ MAX_OFFERED_ACTIONS = 3
 """How many actions a person is offered for one cause, so that the choice stays quick."""
 NO_EVIDENCE = "No cited metric, object state or change shows this fault in the action's target."
 _FACTS = "measured facts"
+_NO_FACTS = "No metric, object state or change of these components can count as evidence for an action."
 _LABEL = re.compile(r"\W*(\w*)")
 
 # A model may copy a whole line instead of its label, or give a single label instead of a list.
@@ -89,7 +90,7 @@ class _Choice:
         facts = [_line(label, fact) for label, fact in self._facts.items()]
         sections = (
             Section("possible actions", [each.replace("\n", " ") for each in actions], is_evidence=False),
-            Section(_FACTS, facts or ["Nothing abnormal was measured in these components."]),
+            Section(_FACTS, facts or [_NO_FACTS]),
         )
         title, request = "Would one of the possible actions end the fault?", request_text("choose_fix")
         reason = await ask(participants, Question("investigate", title, sections, _Form, self._accept, request=request))

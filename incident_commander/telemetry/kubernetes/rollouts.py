@@ -73,7 +73,7 @@ def _rollouts_of(
             summary=f"{workload.kind} {workload.path} revision {revision.number}: {rollout.summary}",
             author=writer.manager,
             detail=rollout.detail,
-            source=state.source,
+            source=state.source or "kubernetes",  # The objects of a recorded case name no source.
             failure=_failure(workload, [revision, *later], pods, window) if is_release else "",
             steps=_steps(revision, pods, at) if is_release and not later else (),
             gitops=gitops_of(workload),

@@ -126,8 +126,9 @@ def argument_field(action: str, argument: str) -> str:
 
 async def _teach(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:
     learning, reason = operations.learning, reason_of(form["reason"], required=form["do"] == "reset-weights")
+    number = form["model_investigation"]
     match form["do"]:
-        case "confirm-cause" if number := form["model_investigation"]:
+        case "confirm-cause" if number:
             if not number.isdecimal():
                 raise ValueError(f"{number[:40]!r} is not the number of an investigation")
             return Done(label_notice(await learning.confirm_model(key, by, reason, int(number))))
