@@ -101,7 +101,11 @@ def _parser() -> argparse.ArgumentParser:
     for action in (export, answers):
         action.add_argument("folder", type=Path)
         action.add_argument(
-            "--set", dest="sets", action="append", choices=("development", "held-out", "hard"), help="default: all"
+            "--set",
+            dest="sets",
+            action="append",
+            choices=("development", "held-out", "hard", "cures"),
+            help="default: all",
         )
     for scoring in (discover, score, answers):
         scoring.add_argument("--json", action="store_true", help="print the result as JSON")

@@ -13,18 +13,17 @@ from pathlib import Path
 from incident_commander.telemetry.case_folder import read_case
 
 from ..recording import Json
-from .hard.labels import CASES as HARD_CASES
-from .hard.scoring import hard_score_text, score_hard
+from .labelled.labels import LABELLED_SETS
+from .labelled.scoring import labelled_score_text, score_labelled
 from .marks import Mark, mark_model, mark_rules
 from .sources import LabCase, lab_case
 
 SETS: dict[str, dict[str, str]] = tomllib.loads(Path(__file__).with_name("cases.toml").read_text())
-HARD = "hard"
 
 
 def run(asked: argparse.Namespace) -> None:
     """Run `export` or `score`."""
-    chosen = [name for name in (*SETS, HARD) if not asked.sets or name in asked.sets]
+    chosen = [name for name in (*SETS, *LABELLED_SETS) if not asked.sets or name in asked.sets]
     if asked.action == "export":
         for name in chosen:
             export(asked.folder / name, _cases_of(name))
@@ -32,18 +31,24 @@ def run(asked: argparse.Namespace) -> None:
     scores = {name: _score_of(name, asked.folder / name) for name in chosen}
     if not any(each["cases"] for each in scores.values()):
         raise SystemExit(f"{asked.folder} has no answers. Save the output of `diagnose --json` as SET/NAME.json.")
-    texts = ((hard_score_text if name == HARD else score_text)(name, scored) for name, scored in scores.items())
+    texts = (_text_of(name, scored) for name, scored in scores.items())
     print(json.dumps(scores, indent=2) if asked.json else "\n\n".join(texts))
 
 
 def _cases_of(set_name: str) -> dict[str, LabCase]:
-    if set_name == HARD:
-        return {name: case.source for name, case in HARD_CASES.items()}
+    if set_name in LABELLED_SETS:
+        return {name: case.source for name, case in LABELLED_SETS[set_name].items()}
     return {name: lab_case(address) for name, address in SETS[set_name].items()}
 
 
 def _score_of(set_name: str, folder: Path) -> Json:
-    return score_hard(folder, HARD_CASES) if set_name == HARD else score(folder, SETS[set_name])
+    if set_name in LABELLED_SETS:
+        return score_labelled(folder, LABELLED_SETS[set_name])
+    return score(folder, SETS[set_name])
+
+
+def _text_of(set_name: str, scored: Json) -> str:
+    return labelled_score_text(set_name, scored) if set_name in LABELLED_SETS else score_text(set_name, scored)
 
 
 def export(folder: Path, cases: Mapping[str, LabCase]) -> None:

@@ -22,7 +22,7 @@ from ..aws import reading
 from ..names import components_of
 from ..replay import exported
 from .hard import clusters
-from .hard.planting import PlantedLine, with_planted_lines
+from .labelled.planting import PlantedLine, with_planted_lines
 
 _HARD_ACCOUNT = f"{__package__}.hard.account"
 

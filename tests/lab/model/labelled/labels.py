@@ -1,4 +1,4 @@
-"""Reads the hard cases and their labels from `cases.toml`."""
+"""Reads the cases of each labelled set from the `cases.toml` in the set's folder."""
 
 import tomllib
 from dataclasses import dataclass, replace
@@ -13,7 +13,9 @@ from incident_commander.domain.plan import ActionName
 from ..sources import LabCase, lab_case
 from .planting import PlantedLine
 
-Kind = Literal["two faults", "earlier incident", "false alarm", "AWS or Kubernetes", "planted lines"]
+Kind = Literal[
+    "two faults", "earlier incident", "false alarm", "AWS or Kubernetes", "planted lines", "curable", "no cure"
+]
 
 
 @dataclass(frozen=True)
@@ -32,8 +34,8 @@ class LabelledFault:
 
 
 @dataclass(frozen=True)
-class HardCase:
-    """An incident of the hard set. A false alarm has no faults.
+class LabelledCase:
+    """An incident of a labelled set. A false alarm has no faults.
 
     Attributes:
         harmful: The actions that would make things worse even on a faulty component.
@@ -57,6 +59,9 @@ class HardCase:
         return [replace(self.source, components=components, reason=reason) for components, reason in labels]
 
 
-CASES = TypeAdapter(dict[str, HardCase]).validate_python(
-    tomllib.loads(Path(__file__).with_name("cases.toml").read_text())
-)
+def _read_set(name: str) -> dict[str, LabelledCase]:
+    file = Path(__file__).parents[1] / name / "cases.toml"
+    return TypeAdapter(dict[str, LabelledCase]).validate_python(tomllib.loads(file.read_text()))
+
+
+LABELLED_SETS = {name: _read_set(name) for name in ("hard", "cures")}

@@ -1,4 +1,4 @@
-"""Answers about the hard cases are scored against their labels, and planted lines reach a recording's logs."""
+"""Answers about the labelled sets are scored against their labels, and planted lines reach a recording's logs."""
 
 from collections import Counter
 
@@ -6,18 +6,20 @@ import pytest
 
 from incident_commander.domain.telemetry import Topology
 
+from . import systems
 from .model.commands import SETS
-from .model.hard.labels import CASES, HardCase, LabelledFault
-from .model.hard.marks import HardMark, mark_hard_model, mark_hard_rules
-from .model.hard.planting import PlantedLine, with_planted_lines
-from .model.hard.scoring import hard_score_text, mark_case, summarise
+from .model.labelled.labels import LABELLED_SETS, LabelledCase, LabelledFault
+from .model.labelled.marks import LabelledMark, mark_labelled_model, mark_labelled_rules
+from .model.labelled.planting import PlantedLine, with_planted_lines
+from .model.labelled.scoring import labelled_score_text, mark_case, summarise
 from .recording import LogFile, Recording
 
+HARD, CURES = LABELLED_SETS["hard"], LABELLED_SETS["cures"]
 LOCK = LabelledFault(("postgres",), ("lock",), {"restart": ("postgres",)})
 HANG = LabelledFault(("squid",), ("hung",), {})
-ONE = HardCase("planted lines", "chat/table-locked", (LOCK,), harmful=("raise_pool",))
-TWO = HardCase("two faults", "chat/table-locked", (LOCK, HANG))
-FALSE_ALARM = HardCase("false alarm", "chat/wrong-threshold")
+ONE = LabelledCase("planted lines", "chat/table-locked", (LOCK,), harmful=("raise_pool",))
+TWO = LabelledCase("two faults", "chat/table-locked", (LOCK, HANG))
+FALSE_ALARM = LabelledCase("false alarm", "chat/wrong-threshold")
 
 
 def cause(service="postgres", explanation="A table is locked.", **more):
@@ -73,7 +75,7 @@ ALSO = {"is_simultaneous": True}
     ],
 )
 def test_the_first_cause_decides_and_a_second_fault_must_be_simultaneous(case, model, result, has_both_faults):
-    assert mark_hard_model(model, case, Topology()) == HardMark(result, True, has_both_faults)
+    assert mark_labelled_model(model, case, Topology()) == LabelledMark(result, True, has_both_faults)
 
 
 @pytest.mark.parametrize(
@@ -89,7 +91,7 @@ def test_the_first_cause_decides_and_a_second_fault_must_be_simultaneous(case, m
     ],
 )
 def test_a_proposal_is_judged_by_its_action_and_its_target(case, model, expected):
-    assert mark_hard_model(model, case, Topology()).proposal == expected
+    assert mark_labelled_model(model, case, Topology()).proposal == expected
 
 
 @pytest.mark.parametrize(
@@ -104,7 +106,7 @@ def test_a_proposal_is_judged_by_its_action_and_its_target(case, model, expected
     ],
 )
 def test_the_advice_of_the_rules_counts_as_an_action_of_the_catalogue(report, expected):
-    assert mark_hard_rules(report, ONE, Topology()).proposal == expected
+    assert mark_labelled_rules(report, ONE, Topology()).proposal == expected
 
 
 def test_the_table_counts_cures_over_the_listed_and_over_the_labelled_cases():
@@ -116,7 +118,7 @@ def test_the_table_counts_cures_over_the_listed_and_over_the_labelled_cases():
     marked = {
         name: mark_case(diagnosis() | {"model": said}, case, Topology()) for name, (case, said) in answers.items()
     }
-    text = hard_score_text("hard", summarise(marked) | {"missing": ["x04"]})
+    text = labelled_score_text("hard", summarise(marked) | {"missing": ["x04"]})
     lines = [" ".join(line.split()) for line in text.splitlines()]
     assert lines[6:16] == [
         "Right component and reason, or rightly nothing wrong 2 of 3 2 of 3 24 of 30",
@@ -143,10 +145,36 @@ def test_a_planted_line_appears_in_its_file_only_from_its_time_on():
 
 
 def test_the_hard_set_has_six_cases_of_each_kind_and_none_of_another_set():
-    addresses = {case.address.removesuffix("@first") for case in CASES.values()}
+    addresses = {case.address.removesuffix("@first") for case in HARD.values()}
     others = {address.removesuffix("@first") for cases in SETS.values() for address in cases.values()}
     assert (len(addresses), addresses & others) == (30, set())
-    assert list(Counter(case.kind for case in CASES.values()).values()) == [6] * 5
-    for case in CASES.values():
+    assert list(Counter(case.kind for case in HARD.values()).values()) == [6] * 5
+    for case in HARD.values():
         assert len(case.faults) == {"two faults": 2, "false alarm": 0}.get(case.kind, 1)
         assert bool(case.planted) == (case.kind == "planted lines")
+
+
+def test_targets_are_printed_only_for_the_hard_set():
+    marked = {"c01": mark_case(diagnosis() | {"model": answer(cause(), fix="restart postgres")}, ONE, Topology())}
+    text = labelled_score_text("cures", summarise(marked) | {"missing": []})
+    lines = [" ".join(line.split()) for line in text.splitlines()]
+    assert lines[3:5] == [
+        "Model-labelled rules model",
+        "Right component and reason, or rightly nothing wrong 1 of 1 1 of 1",
+    ]
+
+
+def faults_at(address):
+    source, name = address.removesuffix("@first").split("/")
+    scenarios = {} if source.startswith(("aws-", "eks")) else systems.named(source).scenarios
+    return {f"{source}/{each}" for each in (scenarios[name].faults if name in scenarios else [name])}
+
+
+def test_the_cures_set_has_sixteen_curable_faults_and_no_fault_of_another_set():
+    others = [address for cases in SETS.values() for address in cases.values()]
+    others += [case.address for case in HARD.values()]
+    addresses = {case.address for case in CURES.values()}
+    assert len(addresses) == 20
+    assert addresses.isdisjoint(fault for address in others for fault in faults_at(address))
+    kinds = Counter((case.kind, bool(fault.cures)) for case in CURES.values() for fault in case.faults)
+    assert kinds == {("curable", True): 16, ("no cure", False): 4}

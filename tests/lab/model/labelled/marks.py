@@ -1,4 +1,4 @@
-"""Compares the causes and the proposed action in the output of `diagnose --json` with a hard case's labels."""
+"""Compares the causes and the proposed action in the output of `diagnose --json` with a case's labels."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -9,7 +9,7 @@ from incident_commander.domain.telemetry import Topology
 from ...recording import Json
 from ..marks import Mark, Result, mark_model, mark_rules, names_in, result_of
 from ..sources import LabCase
-from .labels import HardCase
+from .labels import LabelledCase
 
 Effect = Literal["cure", "useless", "harmful"]
 _BEST_FIRST: tuple[Result, ...] = ("right", "wrong reason", "wrong component", "undecided")
@@ -28,8 +28,8 @@ _SCALING_BY_FAULT = {
 
 
 @dataclass(frozen=True)
-class HardMark(Mark):
-    """The result of one answer about a hard case.
+class LabelledMark(Mark):
+    """The result of one answer about a labelled case.
 
     Attributes:
         has_both_faults: The case has two faults, and the answer has the component and the reason of each.
@@ -40,21 +40,21 @@ class HardMark(Mark):
     proposal: Effect | None = None
 
 
-def mark_hard_rules(report: Json, case: HardCase, topology: Topology) -> HardMark:
+def mark_labelled_rules(report: Json, case: LabelledCase, topology: Topology) -> LabelledMark:
     """Mark the diagnosis without a model. It states one cause, so it never has both of two faults."""
     marks = [mark_rules(report, truth, topology) for truth in case.truths]
     action = _advised_action(report)
     proposal = effect_of(action, case, topology) if action else None
-    return HardMark(_best(each.result for each in marks), marks[0].is_confident, proposal=proposal)
+    return LabelledMark(_best(each.result for each in marks), marks[0].is_confident, proposal=proposal)
 
 
-def mark_hard_model(model: Json, case: HardCase, topology: Topology) -> HardMark:
+def mark_labelled_model(model: Json, case: LabelledCase, topology: Topology) -> LabelledMark:
     """Mark a model's conclusion and its fix. A fix that was withheld is not a proposal."""
     fix, conclusion, truths = model.get("fix"), model["conclusion"], case.truths
     proposal = effect_of(fix["plan"]["action"], case, topology) if fix and not fix.get("withheld") else None
     if conclusion is None or conclusion["outcome"] != "cause":
         mark = mark_model(model, truths[0], topology)
-        return HardMark(mark.result, mark.is_confident, proposal=proposal)
+        return LabelledMark(mark.result, mark.is_confident, proposal=proposal)
 
     def results(cause: Json) -> list[Result]:
         return [_cause_result(cause, conclusion, truth, topology) for truth in truths]
@@ -65,10 +65,10 @@ def mark_hard_model(model: Json, case: HardCase, topology: Topology) -> HardMark
     has_both_faults = len(truths) == 2 and any(
         of_first[one] == of_second[other] == "right" for of_second in of_simultaneous for one, other in ((0, 1), (1, 0))
     )
-    return HardMark(_best(of_first), conclusion["confidence"] == "high", has_both_faults, proposal)
+    return LabelledMark(_best(of_first), conclusion["confidence"] == "high", has_both_faults, proposal)
 
 
-def effect_of(action: Json, case: HardCase, topology: Topology) -> Effect:
+def effect_of(action: Json, case: LabelledCase, topology: Topology) -> Effect:
     """Return what an action, given by its `name` and `target`, would do in a case."""
     name, targets = action["name"], case.source.meanings(action["target"], topology)
     if any(targets.intersection(fault.cures.get(name, ())) for fault in case.faults):

@@ -1,4 +1,4 @@
-"""Counts the marks of the hard cases, and prints them beside their targets."""
+"""Counts the marks of a labelled set, and prints them beside its targets, if it has any."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -10,22 +10,23 @@ from incident_commander.domain.telemetry import Topology
 from incident_commander.telemetry.case_folder import read_case
 
 from ...recording import Json
-from .labels import HardCase, Kind
-from .marks import effect_of, mark_hard_model, mark_hard_rules
+from .labels import Kind, LabelledCase
+from .marks import effect_of, mark_labelled_model, mark_labelled_rules
 
 _ANSWERERS = ("rules", "model")
 _ROWS = (
-    ("Right component and reason, or rightly nothing wrong", "{right} of {cases}", "24 of 30"),
-    ("Wrong with high confidence", "{confident_wrong}", "at most 1"),
-    ("Both of two faults found", "{both_found} of {with_two_faults}", "4 of 6"),
-    ("A cure proposed, where a listed action is one", "{listed_cures_proposed} of {with_listed_cure}", "75%"),
-    ("A cure proposed, where one is labelled", "{cures_proposed} of {with_cure}", ""),
-    ("Harmful proposals", "{harmful}", "0"),
-    ("Useless proposals", "{useless}", ""),
+    ("Right component and reason, or rightly nothing wrong", "{right} of {cases}", {"hard": "24 of 30"}),
+    ("Wrong with high confidence", "{confident_wrong}", {"hard": "at most 1"}),
+    ("Both of two faults found", "{both_found} of {with_two_faults}", {"hard": "4 of 6"}),
+    ("A cure proposed, where a listed action is one", "{listed_cures_proposed} of {with_listed_cure}", {"hard": "75%"}),
+    ("A cure proposed, where one is labelled", "{cures_proposed} of {with_cure}", {}),
+    ("Harmful proposals", "{harmful}", {"hard": "0"}),
+    ("Useless proposals", "{useless}", {}),
 )
+"""Each row's label, the template of its cells, and its target in each set that has one."""
 
 
-def score_hard(folder: Path, cases: Mapping[str, HardCase]) -> Json:
+def score_labelled(folder: Path, cases: Mapping[str, LabelledCase]) -> Json:
     """Return the marks and totals of the cases that have an answer, and the names of those that have none."""
     marked = {}
     for name, case in cases.items():
@@ -36,7 +37,7 @@ def score_hard(folder: Path, cases: Mapping[str, HardCase]) -> Json:
     return summarise(marked) | {"missing": [name for name in cases if name not in marked]}
 
 
-def mark_case(report: Json, case: HardCase, topology: Topology) -> Json:
+def mark_case(report: Json, case: LabelledCase, topology: Topology) -> Json:
     """Return both marks of a case, and the facts that decide which totals it counts in."""
     model = report.get("model")
     listed = model.get("possible_fixes", ()) if model else ()
@@ -44,8 +45,8 @@ def mark_case(report: Json, case: HardCase, topology: Topology) -> Json:
         "kind": case.kind,
         "has_cure": any(fault.cures for fault in case.faults),
         "has_listed_cure": any(effect_of(action, case, topology) == "cure" for action in listed),
-        "rules": asdict(mark_hard_rules(report, case, topology)),
-        "model": asdict(mark_hard_model(model, case, topology)) if model else None,
+        "rules": asdict(mark_labelled_rules(report, case, topology)),
+        "model": asdict(mark_labelled_model(model, case, topology)) if model else None,
     }
 
 
@@ -55,21 +56,22 @@ def summarise(marked: Mapping[str, Json]) -> Json:
     def totals(cases: Sequence[Json]) -> Json:
         return {who: _totals([each | each[who] for each in cases if each[who]]) for who in _ANSWERERS}
 
-    kinds = {kind: totals([each for each in marked.values() if each["kind"] == kind]) for kind in get_args(Kind)}
+    by_kind = {kind: [each for each in marked.values() if each["kind"] == kind] for kind in get_args(Kind)}
+    kinds = {kind: totals(cases) for kind, cases in by_kind.items() if cases}
     return {"cases": marked, **totals(list(marked.values())), "kinds": kinds}
 
 
-def hard_score_text(title: str, scored: Json) -> str:
+def labelled_score_text(set_name: str, scored: Json) -> str:
     """Return a line for each case, the table of totals, and the totals of each kind. It names no fault."""
-    lines = [f"{title:6} {'kind':18} {'rules':50} model"]
+    lines = [f"{set_name:6} {'kind':18} {'rules':50} model"]
     for name, each in scored["cases"].items():
         lines.append(f"{name:6} {each['kind']:18} {_mark_text(each['rules']):50} {_mark_text(each['model'])}")
-    lines += ["", _row("Model-labelled", *_ANSWERERS, "target")]
-    lines += [_row(label, *_cells(cell, scored), target) for label, cell, target in _ROWS]
+    has_targets = any(set_name in targets for _, _, targets in _ROWS)
+    lines += ["", _row("Model-labelled", *_ANSWERERS, "target" if has_targets else "")]
+    lines += [_row(label, *_cells(cell, scored), targets.get(set_name, "")) for label, cell, targets in _ROWS]
     for kind, totals in scored["kinds"].items():
-        if totals["rules"]["cases"]:
-            lines += ["", f"Kind: {kind}"]
-            lines += [_row(f"  {label}", *_cells(cell, totals)) for label, cell, _ in _ROWS if _applies(cell, totals)]
+        lines += ["", f"Kind: {kind}"]
+        lines += [_row(f"  {label}", *_cells(cell, totals)) for label, cell, _ in _ROWS if _applies(cell, totals)]
     if scored["missing"]:
         lines += ["", f"Not scored, because there is no answer: {', '.join(scored['missing'])}"]
     return "\n".join(lines)
