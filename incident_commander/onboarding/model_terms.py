@@ -19,8 +19,8 @@ PROVIDERS: dict[Provider, str] = {
 DEFAULT_ANTHROPIC_MODEL = "claude-sonnet-4-6"
 """The model that also investigates on Bedrock."""
 DEFAULT_REGION = "us-east-1"
-MEDIAN_TOKENS, LARGEST_TOKENS = 7_900, 19_493
-"""The tokens of one investigation, as measured in docs/development/benchmarks.md."""
+MEDIAN_TOKENS, LARGEST_TOKENS, MEDIAN_OUTPUT_TOKENS = 20_594, 45_636, 670
+"""The tokens of one investigation, and the model's answers among them, as in docs/development/benchmarks.md."""
 
 WHAT_IS_SENT = (
     "Nothing is sent until an admin connects a model. The model then receives the alerts, metrics, log lines, traces, "
@@ -47,8 +47,8 @@ def usage_text(settings: Settings) -> str:
     """Say how many tokens an incident needs, and which budgets apply."""
     incident, day = exact_usd(settings.ai_budget_incident_usd), exact_usd(settings.ai_budget_day_usd)
     return (
-        f"In our benchmark, an incident used about {MEDIAN_TOKENS:,} tokens (median) and at most {LARGEST_TOKENS:,}, "
-        f"without the model's thinking. Yours may need more. The budgets are {incident} for an incident and {day} a "
+        f"In our benchmark, an investigation used {MEDIAN_TOKENS:,} tokens (median) and at most {LARGEST_TOKENS:,}, "
+        f"without the model's thinking. An incident can need several. The budgets are {incident} for an incident and {day} a "
         f"day, or {settings.ai_budget_day_tokens:,} tokens a day if the price is not known."
     )
 
@@ -72,26 +72,19 @@ def bedrock_price_text(settings: Settings) -> str:
 def price_text(model: str, url: str = "", usd_per_million: tuple[Decimal, Decimal] | None = None) -> str:
     """Say what the median incident costs with a model.
 
-    The benchmark does not separate input from output, so the result is a range.
-
     Args:
         url: The URL of the model's API, or an empty string for Bedrock.
         usd_per_million: The configured prices of input and output tokens, or None to use the price list.
     """
-    low: Decimal | None
-    high: Decimal | None
+    read, written = MEDIAN_TOKENS - MEDIAN_OUTPUT_TOKENS, MEDIAN_OUTPUT_TOKENS
     if usd_per_million is None:
-        prices, now = load_prices(), utc_now()
-        low = prices.of_tokens(model, MEDIAN_TOKENS, 0, now, url).usd
-        high = prices.of_tokens(model, 0, MEDIAN_TOKENS, now, url).usd
+        usd = load_prices().of_tokens(model, read, written, utc_now(), url).usd
     else:
-        low, high = (each * MEDIAN_TOKENS / 1_000_000 for each in usd_per_million)
-    if low is None or high is None:
+        usd = (usd_per_million[0] * read + usd_per_million[1] * written) / 1_000_000
+    if usd is None:
         return f"The price of {model} is not known. To set it, use IC_AI_PRICE_INPUT_USD and IC_AI_PRICE_OUTPUT_USD."
-    return (
-        f"At the {'list' if usd_per_million is None else 'configured'} price of {model}, {MEDIAN_TOKENS:,} tokens cost "
-        f"between {exact_usd(low)} (all input) and {exact_usd(high)} (all output)."
-    )
+    price = "list" if usd_per_million is None else "configured"
+    return f"At the {price} price of {model}, the median investigation costs {exact_usd(usd)}, plus any thinking."
 
 
 @cache

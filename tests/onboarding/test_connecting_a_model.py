@@ -160,7 +160,8 @@ async def test_saving_bedrock_switches_its_services_on(tmp_path):
 def test_the_cost_of_an_incident_comes_from_the_benchmark_and_the_price_list():
     benchmarks = (Path(__file__).parents[2] / "docs/development/benchmarks.md").read_text()
     assert all(f"{tokens:,}" in benchmarks for tokens in (terms.MEDIAN_TOKENS, terms.LARGEST_TOKENS))
-    assert "between $0.024 (all input) and $0.12 (all output)" in terms.default_price_text("anthropic", Settings())
+    assert f"{terms.MEDIAN_OUTPUT_TOKENS} of them" in benchmarks
+    assert "the median investigation costs $0.07" in terms.default_price_text("anthropic", Settings())
     assert "is not known" in terms.price_text("gpt-4o", "http://gpu/v1")
 
 
