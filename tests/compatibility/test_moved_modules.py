@@ -69,6 +69,13 @@ def test_the_module_is_the_same_by_both_paths() -> None:
     assert earlier is import_module("incident_commander.analysis.logs.patterns")
 
 
+@pytest.mark.parametrize("path", ["analysis.anomalies.second_opinion", "response.suggested_actions"])
+def test_a_module_of_a_later_release_can_be_imported(path: str) -> None:
+    sys.modules.pop(f"incident_commander.{path}", None)
+    with pytest.warns(DeprecationWarning, match="is now"):
+        import_module(f"incident_commander.{path}")
+
+
 def test_a_path_that_never_was_is_not_found() -> None:
     with pytest.raises(ModuleNotFoundError, match=r"response\.nothing"):
         import_module("incident_commander.response.nothing")
