@@ -9,6 +9,7 @@ from email.utils import parsedate_to_datetime
 
 from ..aws.errors import AwsError, NoAnswer, ServerFault, Throttled, Unreachable
 from ..domain.base import utc_now
+from .account_limits import account_limit_in
 
 MAX_RETRIES = 6
 """With this many retries, the waits add up to more than a minute, which is the period of most rate limits."""
@@ -22,12 +23,6 @@ _JITTER = 0.5
 """The largest share of the backoff that is added at random, so that clients do not retry together."""
 
 _BRIEF_CLIENT_ERRORS, _LASTING_SERVER_ERRORS = (408, 409, 429), (501, 505)
-_LASTING_LIMIT = re.compile(
-    r"insufficient[ _](quota|balance|credit)|credit[ _]balance|(spend|usage|hard)[ _]limit|billing_"
-    r"|budget[ _](has been )?exceeded|per[ -]?day|request too large",
-    re.IGNORECASE,
-)
-"""Matches the limits that waiting does not lift, although they have the status of a rate limit."""
 _LASTING_IN_STREAM = re.compile(
     r"(invalid_request|authentication|permission|not_found)_error|code\W+4(?!08|09|29)\d\d\b"
 )
@@ -37,7 +32,7 @@ _RETRY_DELAY = re.compile(r"retryDelay\W+([\d.]+)s")
 
 def is_brief_response(status: int, text: str) -> bool:
     """Return whether an error response is likely to pass. An error in the middle of a stream has the status 200."""
-    if _LASTING_LIMIT.search(text):
+    if account_limit_in(text):
         return False
     if status == 200:
         return not _LASTING_IN_STREAM.search(text)
@@ -48,7 +43,7 @@ def is_brief_aws_error(error: AwsError) -> bool:
     """Return whether an error of AWS is likely to pass. A request that timed out is not repeated."""
     if isinstance(error, NoAnswer):
         return "read timeout" not in str(error).lower()
-    return isinstance(error, (Throttled, ServerFault, Unreachable)) and not _LASTING_LIMIT.search(str(error))
+    return isinstance(error, (Throttled, ServerFault, Unreachable)) and not account_limit_in(str(error))
 
 
 def retry_after_seconds(headers: Mapping[str, str], body: str = "") -> float:

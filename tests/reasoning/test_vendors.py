@@ -99,6 +99,7 @@ async def test_a_question_does_not_wait_for_a_retry_and_does_not_pause_the_model
     "error",
     [
         HttpError(429, "You exceeded your current quota.", code="insufficient_quota"),
+        HttpError(429, "You exceeded your current quota, please check your plan and billing details."),
         HttpError(429, "Usage is paused.", details={"error_code": "enforced_spend_limit_reached"}),
         HttpError(400, "Invalid schema for tools[0].function: 'format' is not supported"),
         HttpError(400, "An assistant message with 'tool_calls' must be followed by tool messages"),

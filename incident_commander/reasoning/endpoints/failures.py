@@ -3,6 +3,7 @@
 import re
 from dataclasses import dataclass, field
 
+from ..account_limits import AccountLimit, account_limit_in
 from ..investigation.citations import printable
 from ..masking import Masks
 from ..reasoner import CallFailed
@@ -15,16 +16,19 @@ _CONTEXT_SIZE = re.compile(r"(?:n_ctx\W+|context length (?:is|of) (?:only )?|mod
 _UNKNOWN_MODEL = re.compile(r"model|deployment", re.I)
 _INVALID_MODEL = re.compile(r"invalid model|model_not_found", re.I)
 _NOT_PULLED = re.compile(r"try pulling it|model \W.+\W not found", re.I)
-_NO_CREDIT = re.compile(r"credit balance|insufficient_quota|exceeded your current quota|billing_error", re.I)
-_RATE_QUOTA = re.compile(r"RESOURCE_EXHAUSTED")
-"""Marks Gemini's rate limit, which otherwise has the same words as OpenAI's exhausted credit."""
-_SPEND_LIMIT = re.compile(r"API usage limits|spend_limit|billing_hard_limit|budget has been exceeded", re.I)
 _REGION = re.compile(r"unsupported_country|country, region, or territory|request not allowed", re.I)
 _FIREWALL = re.compile(r"virtual network|firewall rules|public access is disabled", re.I)
 _OVERLOADED = re.compile(r"overloaded", re.I)
 _OUT_OF_MEMORY = re.compile(r"requires more system memory|out of memory", re.I)
 _LOADING = re.compile(r"loading model", re.I)
 _MOST_QUOTED = 300
+_LIMIT_REMEDIES: dict[AccountLimit, str] = {
+    "spending": "The account has reached its spend limit. Raise it in the vendor's console, or wait until it resets.",
+    "credit": "The account has no credit left. Add credit or a payment method in the vendor's billing settings.",
+    "daily_quota": "The account has used its daily quota. Raise it in the vendor's console, or wait until tomorrow.",
+    "request_size": "The request has more tokens than the account may use in a minute. Raise that limit in the "
+    "vendor's console, or set IC_AI_CONTEXT_TOKENS below it.",
+}
 
 
 @dataclass
@@ -48,10 +52,14 @@ class Refused(Exception):
         return bool(pattern.search(f"{self.message} {self.body}"))
 
     @property
-    def is_about_billing(self) -> bool:
-        """Whether the account has no credit left or has reached a spend limit, so that a retry does not help."""
-        has_no_credit = self.says(_NO_CREDIT) and not self.says(_RATE_QUOTA)
-        return self.status == 402 or has_no_credit or self.says(_SPEND_LIMIT)
+    def account_limit(self) -> AccountLimit | None:
+        """The limit of the account that was reached, if a retry does not help against it."""
+        limit = account_limit_in(f"{self.message} {self.body}")
+        if self.status == 402:
+            return limit or "credit"
+        # A proxy also says that a request is too large, but it means the size in bytes.
+        is_about_bytes = limit == "request_size" and self.status != 429 and "token" not in self.message.lower()
+        return None if is_about_bytes else limit
 
     @property
     def is_about_request(self) -> bool:
@@ -99,10 +107,8 @@ def _problem(refused: Refused, endpoint: Endpoint) -> tuple[str, bool]:
 
 def _account_problem(refused: Refused, endpoint: Endpoint) -> str:
     """Explain a refusal that concerns the account. Vendors use different statuses for these, so the words decide."""
-    if refused.says(_SPEND_LIMIT):
-        return "The account has reached its spend limit. Raise it in the vendor's console, or wait until it resets."
-    if refused.is_about_billing:
-        return "The account has no credit left. Add credit or a payment method in the vendor's billing settings."
+    if limit := refused.account_limit:
+        return _LIMIT_REMEDIES[limit]
     if refused.status == 429:
         return "The server's rate limit or quota was reached. Wait a minute, or raise the limits of your account."
     if refused.status != 403:
