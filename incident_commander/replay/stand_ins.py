@@ -66,8 +66,11 @@ def _payload(event: Event, is_scripted: bool) -> JsonObject | None:
             shown = step.updated({"text": said, "usage": tuple(map(_usage, step.usage))})
             return {**payload, "step": shown.model_dump(mode="json")}
         case "model.finished" if is_scripted:
-            nothing = {"suggestions": (), "conclusion": None, "ended": NOT_ANSWERED}
-            return ModelInvestigation.model_validate(payload).updated(nothing).model_dump(mode="json")
+            done = ModelInvestigation.model_validate(payload)
+            unanswered = ModelInvestigation(
+                number=done.number, started_at=done.started_at, leading=done.leading, ended=NOT_ANSWERED
+            )
+            return unanswered.model_dump(mode="json")
     return payload
 
 

@@ -2,9 +2,10 @@
 
 import pytest
 
-from incident_commander.domain.model_investigation import Conclusion, ModelInvestigation, Step
+from incident_commander.domain.model_investigation import Conclusion, ModelFix, ModelInvestigation, Step
 from incident_commander.domain.provenance import Provenance
 from incident_commander.domain.reasoning import AiAnswers, Draft
+from incident_commander.replay.stand_ins import without_stand_ins
 from incident_commander.views.insights import insights_view
 from incident_commander.views.pages.incident_data import IncidentData
 from incident_commander.views.recording.analytics import analytics_view
@@ -30,14 +31,15 @@ def answered(source, **fields):
     return called(provenance=Provenance(kind="live", source=source), latency_ms=4321, **fields)
 
 
-def investigated(usage):
+def investigated(usage, **result):
     begun = ModelInvestigation(started_at=story.at(70))
     conclusion = Conclusion(outcome="nothing_wrong", confidence="high", explanation=SAID)
     steps = (Step(kind="call", title="The model was called", usage=(usage,)), Step(kind="answer", title=SAID))
+    finished = begun.updated({"conclusion": conclusion, "ended": "Done.", **result})
     return with_events(
         ("model.started", "diagnosis", story.json(begun), 400),
         *(("model.step", "diagnosis", {"number": 1, "step": story.json(step)}, 400) for step in steps),
-        ("model.finished", "diagnosis", story.json(begun.updated({"conclusion": conclusion, "ended": "Done."})), 400),
+        ("model.finished", "diagnosis", story.json(finished), 400),
     )
 
 
@@ -66,6 +68,13 @@ def test_a_call_to_a_stand_in_shows_the_service_its_purpose_and_the_request():
     assert {(each.stand_in, each.latency, each.tokens, each.cost) for each in view.calls} == {(True, "", "", "")}
     assert "$" not in view.totals
     assert head_view("one", shipped).answered == "Requests for 7 AWS services, with no real answers"
+
+
+def test_a_fix_that_a_stand_in_chose_is_left_out():
+    fix = ModelFix(plan=story.RAISE_POOL, reason=SAID)
+    recorded = investigated(answered("loopback", service="Strands", task="investigate"), fix=fix)
+    (shown,) = without_stand_ins(recorded.record).model_investigations
+    assert shown.fix is None
 
 
 def test_an_answer_from_aws_is_shown():
