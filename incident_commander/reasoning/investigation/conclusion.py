@@ -12,7 +12,7 @@ from ...domain.findings import FaultKind
 from ...domain.model_investigation import Citation, Conclusion, Confidence, Outcome, SuggestedCause
 from ..prompts import request_text
 from .citations import SHORTEST_QUOTE, Checked, Shown
-from .conversation import Participants, Question, Rejected, ask
+from .conversation import Participants, Question, Rejected, ask, reject_invented
 from .overview import Overview
 
 MOST_CAUSES = 3
@@ -64,7 +64,7 @@ def _accept(overview: Overview, form: _Form, shown: Shown) -> Answer:
             cause = cause.updated({"check_next": check_next, "is_simultaneous": False})
         causes.setdefault((cause.service, cause.fault), cause)
     title, summary = " ".join(form.title.split()).rstrip("."), " ".join(form.summary.split())
-    _reject_invented(shown.check((), f"{title}\n{summary}"))
+    reject_invented(shown.check((), f"{title}\n{summary}"))
     if form.outcome == "cannot_tell" and not check_next:
         raise Rejected("The answer does not say in `check_next` what a person should check.")
     conclusion = Conclusion(
@@ -120,16 +120,10 @@ def _other_end(claim: _Claim, service: ServiceName, overview: Overview, shown: S
 
 def _checked(claim: _Claim, shown: Shown, *, needs_quotation: bool = True) -> Checked:
     checked = shown.check(claim.evidence, claim.explanation)
-    _reject_invented(checked)
+    reject_invented(checked)
     if needs_quotation and not checked.citations:
         raise Rejected(f"The claim has no quotation of at least {SHORTEST_QUOTE} characters.")
     return checked
-
-
-def _reject_invented(checked: Checked) -> None:
-    if checked.invented:
-        quoted = ", ".join(f'"{each[:100]}"' for each in checked.invented[:5])
-        raise Rejected(f"This is not in the data that was read: {quoted}.", checked.invented)
 
 
 def _concerns(cited: Citation, service: ServiceName, overview: Overview) -> bool:

@@ -23,7 +23,7 @@ from ..masking import Masks
 from ..models import ModelTask
 from ..prompts import instructions
 from .allowance import Allowance as Allowance
-from .citations import Section, Shown, printable
+from .citations import Checked, Section, Shown, printable
 from .sizing import LEAST_OPENING_BYTES, MOST_OPENING_BYTES, MOST_RESULT_BYTES, Sizing, size_in_bytes
 from .tools import Tool, ToolError, mistake
 from .transcript import AnsweredQuestion, as_messages, shortened
@@ -56,6 +56,13 @@ class Rejected(Exception):
     def __init__(self, reason: str, invented: Sequence[str] = ()) -> None:
         super().__init__(reason)
         self.invented = tuple(invented)
+
+
+def reject_invented(checked: Checked) -> None:
+    """Raise Rejected if a claim has quotations or numbers that the model was never shown."""
+    if checked.invented:
+        quoted = ", ".join(f'"{each[:100]}"' for each in checked.invented[:5])
+        raise Rejected(f"This is not in the data that was read: {quoted}.", checked.invented)
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,11 +121,11 @@ async def _ask(participants: Participants, question: Question[A, T], *, is_short
     if conversation.result is not None:
         return conversation.result
     is_too_long = await participants.chat.context_tokens() < context_tokens
-    is_too_dear = conversation.is_too_dear and not is_short
-    if not (is_too_long or is_too_dear):
+    is_too_expensive = conversation.is_too_expensive and not is_short
+    if not (is_too_long or is_too_expensive):
         return None
     participants.allowance.spent = ""
-    return await _ask(participants, question, is_short=is_short or is_too_dear)
+    return await _ask(participants, question, is_short=is_short or is_too_expensive)
 
 
 def load_strands() -> Callable[[Turns, str], Awaitable[None]]:
@@ -132,7 +139,7 @@ class _Conversation(Generic[A, T]):
     """One conversation with a model. It implements `Turns`.
 
     Attributes:
-        is_too_dear: Whether the budget refused the first request, and might pay for a shorter one.
+        is_too_expensive: Whether the budget refused the first request, and might pay for a shorter one.
     """
 
     def __init__(self, participants: Participants, question: Question[A, T], context_tokens: int) -> None:
@@ -150,7 +157,7 @@ class _Conversation(Generic[A, T]):
         self._earlier: list[JsonObject] = []
         self._calls: set[str] = set()
         self._turns = self._attempts = self._message_bytes = 0
-        self.is_over = self.is_too_dear = self._may_look = self._has_talked = False
+        self.is_over = self.is_too_expensive = self._may_look = self._has_talked = False
         self.result: T | None = None
 
     async def open(self, *, is_short: bool) -> str:
@@ -248,7 +255,8 @@ class _Conversation(Generic[A, T]):
         await self._with.note(Step(kind="call", title=title, text=failure, usage=answered.used))
         if answered.value == Turn() and not replies and not self._with.allowance.spent:
             self._with.allowance.spent = f"No model answered: {failure.rstrip('.')}."
-            self.is_too_dear = self._turns == 1 and self._message_bytes > _SHORT_DATA_BYTES and is_too_large(failure)
+            can_be_shortened = self._turns == 1 and self._message_bytes > _SHORT_DATA_BYTES
+            self.is_too_expensive = can_be_shortened and is_too_large(failure)
 
     def _failure(self, answered: Answered[Turn]) -> str:
         """Return why a turn cannot be used, or an empty string if it can."""

@@ -14,7 +14,7 @@ from ...domain.possible_fixes import MeasuredFact, PossibleFix, PossibleFixes
 from ...domain.texts.wording import full_stop, plan_text
 from ..prompts import request_text
 from .citations import LONGEST_LINE, Section, Shown, printable
-from .conversation import Participants, Question, Rejected, ask
+from .conversation import Participants, Question, Rejected, ask, reject_invented
 from .transcript import answered_question
 
 ListFixes = Callable[[Mapping[int, SuggestedCause]], Awaitable[PossibleFixes]]
@@ -103,9 +103,7 @@ class _Choice:
         reason, was_returned = form.reason.strip(), self._fix is not None
         if form.action != "NONE" and form.action not in self._actions:
             raise Rejected('`action` is neither the label of a possible action nor "none".')
-        if invented := shown.check((), reason).invented:
-            quoted = ", ".join(f'"{each[:100]}"' for each in invented[:5])
-            raise Rejected(f"This is not in the data that was read: {quoted}.", invented)
+        reject_invented(shown.check((), reason))
         if form.action == "NONE":
             self._fix = None
             return reason
