@@ -90,8 +90,8 @@ class Conclusion(Value):
         outcome: For `cause`, the investigation's `suggestions` hold the ranked causes, and the other fields repeat
             those of the first one. The other outcomes have no suggestions.
         check_next: The model's steps for a person; may be empty. They are not verified, and may contain commands.
-        title, summary: The conclusion in a few words, and in one plain sentence. Either may be empty, and both are in
-            an investigation by an earlier version.
+        title, summary: The conclusion in a few words, and in one plain sentence. Either may be empty. An
+            investigation by an earlier version has neither.
     """
 
     outcome: Outcome

@@ -10,7 +10,7 @@ from .facts import Fact, Facts
 from .plans import Candidate
 
 MAX_SECONDS_AFTER_CHANGE = MAX_ALERT_DELAY_SECONDS
-"""A problem that begins later than this after a change is not put down to it by its time alone."""
+"""A problem that begins later than this after a change is not attributed to that change by its timing alone."""
 _BUILD_UP_SLOWLY: frozenset[FaultKind] = frozenset(
     ("memory_leak", "resource_leak", "connection_pool_exhaustion", "disk_full")
 )
@@ -33,7 +33,7 @@ def justifies(fact: Fact, candidate: Candidate, named: FaultKind, spec: ActionSp
     if fact.service != candidate.action.target or facts.is_passed_on(fact):
         return False
     if candidate.undoes_change:
-        return _followed_change(fact, candidate, named) and not _has_other_culprit(candidate, facts)
+        return _followed_change(fact, candidate, named) and not _points_to_other_change(candidate, facts)
     # If the model found no fitting kind, then any fault will do, but a mere symptom will not.
     is_named = named in fact.faults or named == "unknown"
     return is_named and not fact.faults.isdisjoint(spec.addresses)
@@ -51,12 +51,12 @@ def _began_with_change(change: Change, candidate: Candidate, facts: Facts) -> bo
         return False
     (started, finished), began = _span(change), facts.reading.period.onset
     is_timely = not is_clearly_after(started, began) and began - finished <= MAX_SECONDS_AFTER_CHANGE
-    return is_timely and not _has_other_culprit(candidate, facts)
+    return is_timely and not _points_to_other_change(candidate, facts)
 
 
 def _followed_change(fact: Fact, candidate: Candidate, named: FaultKind) -> bool:
-    """Return whether a measurement shows trouble that began soon after the change that a plan undoes."""
-    if candidate.change is None or not fact.is_trouble:
+    """Return whether a measurement shows a problem that began soon after the change that a plan undoes."""
+    if candidate.change is None or not fact.is_problem:
         return False
     started, finished = _span(candidate.change)
     builds_up_slowly = named in _BUILD_UP_SLOWLY and named in fact.faults
@@ -64,12 +64,12 @@ def _followed_change(fact: Fact, candidate: Candidate, named: FaultKind) -> bool
     return not is_clearly_after(started, fact.since) and (is_soon or builds_up_slowly)
 
 
-def _has_other_culprit(candidate: Candidate, facts: Facts) -> bool:
-    """Return whether a plan rests on timing alone, although the target's state shows the harm of another change."""
+def _points_to_other_change(candidate: Candidate, facts: Facts) -> bool:
+    """Return whether a plan rests on timing alone, although the target's state has a defect from another change."""
     if candidate.defect is not None or candidate.change is None:
         return False
-    culprits = facts.harmful_changes(candidate.action.target)
-    return bool(culprits) and candidate.change.reference not in culprits
+    harmful = facts.harmful_changes(candidate.action.target)
+    return bool(harmful) and candidate.change.reference not in harmful
 
 
 def _span(change: Change) -> tuple[float, float]:

@@ -27,7 +27,7 @@ _MIN_RESOURCE_STRENGTH = 0.3
 """How clearly a resource must be running out, in [0, 1]. Below this, its use has risen but it still has room."""
 _MIN_OBSERVATION_SIZE = 0.5
 """The size from which an observation is certain and timely enough. Routine and harmless ones are scaled below it."""
-_NO_TROUBLE = frozenset(("changed", "setting", "demand", "unmonitored", "monitoring_denied"))
+_ALSO_WHILE_HEALTHY = frozenset(("changed", "setting", "demand", "unmonitored", "monitoring_denied"))
 """The signs that a component also shows while it works well."""
 _HOLD_UP_CALLERS = STOPPED | EXHAUSTED | {"locked"}
 """The signs of a dependency that explain why its callers wait or fail."""
@@ -45,7 +45,7 @@ class Fact:
         sign: A kind of observation, or another sign that `observation_kinds.toml` lists.
         since: When it began, in seconds since the epoch.
         faults: The kinds of fault that a measurement shows. A symptom, such as more errors, shows none.
-        is_effect: Whether a failing dependency could have brought it about.
+        is_effect: Whether a failing dependency could have caused it.
         defect, change: What it describes, unless it is about a metric.
     """
 
@@ -59,9 +59,9 @@ class Fact:
     change: Change | None = None
 
     @property
-    def is_trouble(self) -> bool:
+    def is_problem(self) -> bool:
         """Whether a measurement shows that the component is worse off than usual."""
-        return self.sign not in _NO_TROUBLE
+        return self.sign not in _ALSO_WHILE_HEALTHY
 
     @property
     def shown(self) -> MeasuredFact:
@@ -70,7 +70,7 @@ class Fact:
 
 
 class Facts:
-    """The facts of an incident. The first-hand telemetry is analysed on its own, so that no log line colours them."""
+    """The facts of an incident. The first-hand telemetry is analysed on its own, so that no log line affects them."""
 
     def __init__(self, telemetry: Observations, alerting: Mapping[ServiceName, datetime]) -> None:
         self.reading = IncidentReading(first_hand(telemetry), alerting)

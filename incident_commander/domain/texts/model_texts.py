@@ -1,4 +1,4 @@
-"""Words a model's conclusion, either with its own title or in a fixed sentence that has none of its text.
+"""States a model's conclusion, either with its own title or in a fixed sentence that has none of its text.
 
 The results are not escaped. They contain whatever the opinion contains, so pass the opinion through `in_our_words` or
 `for_message` first, unless the reader may see the model's text.

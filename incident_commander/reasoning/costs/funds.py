@@ -50,14 +50,14 @@ class Funds:
     def output_tokens(self, call: Call, *, is_last: bool) -> int:
         """Return how many of a call's output tokens can be paid for. Unless it is the last, an answer can follow it."""
 
-        def is_too_dear(tokens: int) -> bool:
+        def is_too_expensive(tokens: int) -> bool:
             leaves_enough = is_last or self._covers(replace(call, output_tokens=tokens), _answer_after(call))
             return not (leaves_enough and self._covers(Call(call.input_tokens, tokens)))
 
-        if call.output_tokens <= MIN_OUTPUT_TOKENS or not is_too_dear(call.output_tokens):
+        if call.output_tokens <= MIN_OUTPUT_TOKENS or not is_too_expensive(call.output_tokens):
             return call.output_tokens
         longer = range(MIN_OUTPUT_TOKENS + 1, call.output_tokens)
-        return MIN_OUTPUT_TOKENS + bisect_left(longer, True, key=is_too_dear)
+        return MIN_OUTPUT_TOKENS + bisect_left(longer, True, key=is_too_expensive)
 
     def _covers(self, *calls: Call) -> bool:
         costs = [self._usd(call) for call in calls]

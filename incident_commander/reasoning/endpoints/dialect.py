@@ -137,8 +137,7 @@ def verbatim(last_sent: dict[str, Any], content: list[Any], origin: str) -> tupl
     if not any(map(is_returned, content)):
         return ()
     question = last_sent | {"content": [block for block in last_sent["content"] if "cachePoint" not in block]}
-    kept = [
-        encoded(block) for block in content if "text" not in block or block["text"].strip()
-    ]  # Blank text is refused.
+    # The APIs refuse blank text.
+    kept = [encoded(block) for block in content if "text" not in block or block["text"].strip()]
     answer: dict[str, Any] = {"role": "assistant", "content": kept, "origin": origin}
     return question, answer

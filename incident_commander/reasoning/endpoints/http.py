@@ -14,7 +14,7 @@ _SENT_HEADERS = frozenset(
 
 
 def client_for(endpoint: Endpoint) -> httpx.AsyncClient:
-    """Return a client that does not follow redirects and sends no credentials other than IC_AI_API_KEY.
+    """Return a client that does not follow redirects and sends no credentials other than the endpoint's own key.
 
     The vendors' libraries add keys, account IDs and headers from variables such as OPENAI_API_KEY. These values may be
     meant for another program and another host, so the client removes them from each request.

@@ -41,12 +41,12 @@ class ModelRecordRow(Value):
 def model_record_row(record: ModelRecord) -> ModelRecordRow:
     """Return the figures of a model's record, each with its denominator."""
     listed = len(record.corrected_incidents)
-    is_cut = listed < record.corrected
+    newest = f"the newest {listed} of " if listed < record.corrected else ""
     return ModelRecordRow(
         model=record.model or "Unnamed model",
         source=record.source,
         figures=(_concluded(record), _confirmed(record), _fixes(record), _time_to_answer(record), _cost(record)),
-        corrected_title=f"Corrected incidents ({f'the newest {listed} of ' * is_cut}{record.corrected:,})",
+        corrected_title=f"Corrected incidents ({newest}{record.corrected:,})",
         corrected=tuple(
             CorrectedRow(title=each.title, href=incident_href(each.id), opened=f"{each.opened_at:%Y-%m-%d %H:%M} UTC")
             for each in record.corrected_incidents
