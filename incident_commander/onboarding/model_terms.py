@@ -34,7 +34,7 @@ WHAT_THE_TEST_DOES = (
 TEXT_QUESTION = "May notifications, the card and Slack contain the model's own text?"
 TEXT_EXPLANATION = (
     "People then get the model's title and one sentence, labelled as unverified. That text can repeat details from "
-    "your logs to everybody who reads the channel."
+    "your logs to everybody who reads the channel. This choice does not affect answers to questions in Slack."
 )
 
 
@@ -48,8 +48,8 @@ def usage_text(settings: Settings) -> str:
     incident, day = exact_usd(settings.ai_budget_incident_usd), exact_usd(settings.ai_budget_day_usd)
     return (
         f"In our benchmark, an investigation used {MEDIAN_TOKENS:,} tokens (median) and at most {LARGEST_TOKENS:,}, "
-        f"without the model's thinking. An incident can need several. The budgets are {incident} for an incident and {day} a "
-        f"day, or {settings.ai_budget_day_tokens:,} tokens a day if the price is not known."
+        f"without the model's thinking. An incident can need several investigations. The budgets are {incident} for an "
+        f"incident and {day} a day, or {settings.ai_budget_day_tokens:,} tokens a day if the price is not known."
     )
 
 

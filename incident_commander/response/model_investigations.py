@@ -84,7 +84,7 @@ class ModelInvestigations:
             await journal.note(Step(kind="call", title=title, usage=tuple(guard_usage)))
 
         investigator = self.investigator.continuing([*map(answered_question, earlier)], happened)
-        tools = tools_for(case, environment, overview.onset)
+        tools = tools_for(case, environment, overview.onset, screen=partial(screened, self.guard, asked))
         list_fixes = partial(self._possible_fixes, case, environment)
         done = await investigator.investigate(asked, overview, tools, case.alerts, journal.note, list_fixes)
         result = await self._result(begun, compared(done, found), case)

@@ -9,6 +9,8 @@ import pytest
 from incident_commander.actions.catalogue import load_catalogue
 from incident_commander.agents.cures import defects_seen
 from incident_commander.agents.model_fixes import possible_fixes
+from incident_commander.agents.model_fixes.first_hand import first_hand
+from incident_commander.analysis.changes.releases.cohorts import unreported_releases
 from incident_commander.domain.model_investigation import SuggestedCause
 from incident_commander.domain.telemetry import AlertSignal, MetricSeries, ReleaseStep
 
@@ -142,6 +144,16 @@ def test_a_change_alone_is_evidence_only_if_it_was_read_from_its_source_and_came
         case = replace(case, incident=case.incident.updated({"services": (GATEWAY,)}))
         assert "rollback" in [each.action.name for each in listed(case, CHECKOUT, "bad_deploy")]
         assert supported(case, "bad_deploy") == expected
+
+
+def test_a_release_that_is_known_only_from_a_version_label_is_no_evidence():
+    old = stepping("request_rate", 5, 5, instance="old", version="1.0", source="prometheus")
+    is_new = BROKE.timestamp() <= TIMES
+    new = replace(old, instance="new", version="2.0", timestamps=TIMES[is_new], values=old.values[is_new])
+    seen = case_of(instances=(old, new)).observations
+    (release,) = unreported_releases(seen)
+    assert release.source
+    assert first_hand(replace(seen, changes=(release,))).changes == ()
 
 
 def test_instances_that_are_replaced_during_the_problem_do_not_make_an_old_release_recent():

@@ -9,6 +9,7 @@ import pytest
 
 from incident_commander.actions.gate import Unauthorised
 from incident_commander.domain.base import utc_now
+from incident_commander.domain.labels import CauseLabel
 from incident_commander.domain.manual import Order
 from incident_commander.domain.model_investigation import ModelFix
 from incident_commander.domain.model_proposals import proposal_outcomes
@@ -152,6 +153,14 @@ async def test_the_policy_refuses_it_and_the_page_says_why(idle):
     idle.policy("allow")
     idle.later(MAX_PROPOSAL_AGE * 2)
     assert await idle.pending() is None
+
+
+@pytest.mark.parametrize(("stated", "is_requested"), [("Orders", True), ("billing", False), (None, False)])
+async def test_it_is_not_requested_after_a_person_has_stated_another_cause(idle, stated, is_requested):
+    label = CauseLabel(incident=INCIDENT, title="", service=stated, by="Ada", at=utc_now())
+    async with idle.world.database.write() as unit:
+        await append(unit, INCIDENT, "cause.labelled", "Ada", label.model_dump(mode="json"))
+    assert (await idle.model_proposes() is not None) is is_requested
 
 
 async def test_the_kill_switch_a_silence_and_the_approvers_list_refuse_it_even_if_the_policy_allows_it(idle):

@@ -3,13 +3,14 @@
 import re
 from dataclasses import replace
 
+from ...analysis.changes.releases.cohorts import unreported_releases
 from ...analysis.meaning.errors import parse_error
 from ...analysis.meaning.lexicon import words_in
 from ...analysis.meaning.observation_kinds import observation_kind
 from ...analysis.observations.series.rules import MIN_NAMED_ERROR_WEIGHT
 from ...domain.account import AccountState
 from ...domain.cluster import ClusterState, Event
-from ...domain.telemetry import MetricSeries, Observations
+from ...domain.telemetry import Change, MetricSeries, Observations
 
 _FROM_LOGS = re.compile(
     r"(?<![a-z])(?:(?:r?sys|nginx)?logs?|logg(?:ed|er|ing)|log(?:back|4j|stash)|loki|promtail|mtail|grok"
@@ -31,13 +32,19 @@ def first_hand(telemetry: Observations) -> Observations:
         traces=(),
         providers=(),
         alerts=tuple(replace(alert, text="", finding="") for alert in telemetry.alerts),
-        changes=tuple(change for change in telemetry.changes if change.source),
+        changes=_read_changes(telemetry),
         metrics=tuple(filter(_is_measured, telemetry.metrics)),
         instances=tuple(filter(_is_measured, telemetry.instances)),
         discovered=tuple(filter(_is_measured, telemetry.discovered)),
         clusters=tuple(map(_without_events, telemetry.clusters)),
         accounts=tuple(map(_without_reports, telemetry.accounts)),
     )
+
+
+def _read_changes(telemetry: Observations) -> tuple[Change, ...]:
+    """Leave out the changes that were posted, and the releases that are known only from a metric's version label."""
+    inferred = {(each.service, each.summary) for each in unreported_releases(replace(telemetry, changes=()))}
+    return tuple(each for each in telemetry.changes if each.source and (each.service, each.summary) not in inferred)
 
 
 def _is_measured(series: MetricSeries) -> bool:

@@ -27,7 +27,8 @@ class ProposalPermission:
 
     async def decide_request(self, record: IncidentRecord, plan: Plan) -> Authorisation:
         """Decide like `decide`, but also deny a plan that was denied or tried, or would replace an open option."""
-        if reason := _waiting(record) or ruled_out(plan, record) or _already_ordered(plan, record):
+        reason = _waiting(record) or _corrected(record) or ruled_out(plan, record) or _already_ordered(plan, record)
+        if reason:
             return Authorisation(decision="deny", rule=PROPOSAL_RULE, reason=reason)
         return await self.decide(record, plan)
 
@@ -46,6 +47,15 @@ class ProposalPermission:
 
 def _waiting(record: IncidentRecord) -> str:
     return "An earlier proposal of the model is still waiting for an answer." if model_option(record) else ""
+
+
+def _corrected(record: IncidentRecord) -> str:
+    """Return a refusal if a person has stated a cause in which none of the model's components is at fault."""
+    label, standing = record.label, record.standing_investigation
+    if label is None or standing is None:
+        return ""
+    blamed = {name.lower() for fault in standing.faults for name in (fault.service, fault.link_to) if name}
+    return f"{label.by} stated another cause." if blamed.isdisjoint(name.lower() for name in label.services) else ""
 
 
 def _unrunnable(plan: Plan, environment: Environment) -> str:
