@@ -51,8 +51,8 @@ class ByFile(LoadFileScheduling):
     def _split_scope(self, nodeid: str) -> str:
         if nodeid.startswith("tests/loopback/kubernetes"):
             return "kubernetes"  # they share one cluster
-        if nodeid.startswith("tests/e2e/test_shop_tutorial.py"):
-            return "shop"  # it waits for minutes, during which the other browser tests can run
+        if nodeid.startswith("tests/e2e/test_shop_"):
+            return unit_of(nodeid)  # it waits for minutes, during which the other browser tests can run
         return "e2e" if nodeid.startswith("tests/e2e") else unit_of(nodeid)
 
 

@@ -6,20 +6,16 @@ import pytest
 from playwright.sync_api import Browser
 
 from tests.e2e.tutorial import reader
-from tests.running import free_port, require_program
+from tests.example_shop import shop_ports, up_arguments
 
 pytestmark = pytest.mark.e2e
-
-PROGRAMS = ("storefront", "checkout", "deployer", "prometheus", "alertmanager", "commander")
 
 
 @pytest.mark.timeout(1200)  # it may have to wait for the build of the pages
 def test_a_reader_gets_from_a_bad_release_to_a_verified_rollback(browser: Browser, tmp_path: Path) -> None:
-    require_program("prometheus")
-    require_program("prometheus-alertmanager")
-    ports = {name: free_port() for name in PROGRAMS}
+    ports = shop_ports()
     replacements = {
-        "./shop up\n": f"./shop up {' '.join(f'--{name}-port {port}' for name, port in ports.items())}\n",
+        "./shop up\n": f"./shop {' '.join(up_arguments(ports))}\n",
         ":8000": f":{ports['commander']}",
         ":19090": f":{ports['prometheus']}",
         ":19093": f":{ports['alertmanager']}",

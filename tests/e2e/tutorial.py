@@ -20,11 +20,11 @@ import sys
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
-from shutil import copytree, ignore_patterns
 
 from playwright.sync_api import Browser, Locator, Page, expect
 
 from tests.e2e.conftest import START_SECONDS, Viewer
+from tests.example_shop import copy_shop
 from tests.running import REPOSITORY, ProcessGroup, wait_until
 
 _STEP = re.compile(
@@ -126,7 +126,7 @@ class Reader:
 def reader(folder: Path, browser: Browser, replacements: Mapping[str, str]) -> Iterator[Reader]:
     """A reader in a clone without data. It shares the packages and the built pages of this test run."""
     clone = folder / "clone"
-    copytree(REPOSITORY / "examples/shop", clone / "examples/shop", ignore=ignore_patterns(".*", "__pycache__"))
+    copy_shop(clone / "examples/shop")
     (clone / ".venv").symlink_to(Path(sys.executable).parent.parent)
     (clone / "scripts").mkdir()
     (clone / "scripts/up").symlink_to(REPOSITORY / "scripts/up")

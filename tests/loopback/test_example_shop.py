@@ -5,23 +5,20 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
-from shutil import copytree, ignore_patterns
 
 import pytest
 
 from .. import http_client
-from ..running import REPOSITORY, ProcessGroup, free_port, require_program, wait_until
+from ..example_shop import copy_shop, shop_ports, up_arguments
+from ..running import ProcessGroup, wait_until
 
 pytestmark = pytest.mark.loopback
-
-PROGRAMS = ("storefront", "checkout", "deployer", "prometheus", "alertmanager", "commander")
 
 
 @pytest.fixture
 def shop(tmp_path: Path) -> list[str]:
     """The command of a copy of the shop."""
-    copytree(REPOSITORY / "examples/shop", tmp_path / "shop", ignore=ignore_patterns(".*", "__pycache__"))
-    return [sys.executable, str(tmp_path / "shop/shop")]
+    return [sys.executable, str(copy_shop(tmp_path / "shop"))]
 
 
 def test_it_says_how_to_install_a_missing_prometheus(shop: list[str], tmp_path: Path) -> None:
@@ -31,10 +28,8 @@ def test_it_says_how_to_install_a_missing_prometheus(shop: list[str], tmp_path: 
 
 
 def test_it_refuses_a_used_port_and_an_unsigned_request_and_stops_on_sigterm(shop: list[str], tmp_path: Path) -> None:
-    require_program("prometheus")
-    require_program("prometheus-alertmanager")
-    ports = {name: free_port() for name in PROGRAMS}
-    up = [*shop, "up", *(f"--{name}-port={port}" for name, port in ports.items())]
+    ports = shop_ports()
+    up = [*shop, *up_arguments(ports)]
     with ProcessGroup(up, log=tmp_path / "log") as running:
         running.wait_until(lambda: "The shop is running" in running.log_tail(), 300, "the shop")
         second = subprocess.run(up, capture_output=True, text=True)
