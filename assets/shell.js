@@ -226,6 +226,12 @@ export function WhenShown({ onShown }) {
   return null;
 }
 
+export function ScrollIntoView() {
+  const place = useRef(null);
+  useEffect(() => void place.current.scrollIntoView({ block: "nearest" }), []);
+  return h("span", { ref: place, className: "scroll-target" });
+}
+
 // The time since a moment, counted here so that the server sends nothing while it passes.
 export function Age({ since }) {
   const [, tick] = useState(0);

@@ -104,7 +104,7 @@ def _progress(step: Step) -> str:
         return f"A request failed: {as_sentence(step.text)}" if step.text else ""
     return {
         "question": "The model received the alert of the recorded incident.",
-        "tool": f"It called {step.title}.",
+        "tool": f"It called {step.title.removesuffix(' {}')}.",
         "rejected": f"Its answer was rejected: {step.title}",
     }.get(step.kind, "")
 

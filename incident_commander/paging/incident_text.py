@@ -63,6 +63,7 @@ _CHANGES: dict[Change, str] = {
     "model": "the model's conclusion",
     "unreachable": "the people on call cannot be reached",
 }
+_CHECK_THE_MODEL = "Check the model's evidence, and fix the cause if you agree with it."
 _UNREACHABLE = "You are paged because nobody on this alert's route can be reached. Check their channels afterwards.\n"
 
 
@@ -262,7 +263,7 @@ def checks_line(record: IncidentRecord, opinion: ModelOpinion) -> str:
     place = record.diagnosis.place if record.diagnosis and not opinion.found else None
     if place is None:
         return checks_text(opinion, in_full=True)
-    return f"{checks_text(opinion)} They found that {place_text(place, ended=record.incident.ended_at is not None)}."
+    return f"The built-in checks found only that {place_text(place, ended=record.incident.ended_at is not None)}."
 
 
 def cause_line(record: IncidentRecord) -> str:
@@ -377,7 +378,7 @@ def next_step(record: IncidentRecord) -> str:
     suggested = _suggested(record)
     if suggested is not None:
         return f"Recommended action: {text.plan_text(suggested)}"
-    return _next_look(record.diagnosis)
+    return _next_look(record.diagnosis, record.model_opinion)
 
 
 def defect_to_fix(record: IncidentRecord) -> Defect | None:
@@ -412,10 +413,13 @@ def _suggested(record: IncidentRecord) -> Plan | None:
     return None if receipt is not None and receipt.action == agreed.action else agreed
 
 
-def _next_look(diagnosis: Diagnosis | None) -> str:
+def _next_look(diagnosis: Diagnosis | None, opinion: ModelOpinion | None) -> str:
     """Return what the recipient can check next."""
     if diagnosis and diagnosis.defect:
         return one_line(diagnosis.defect.fix, LONGEST_SENTENCE)
+    only_model_has_cause = opinion and opinion.leads and opinion.faults and opinion.found is None
+    if only_model_has_cause:
+        return _CHECK_THE_MODEL
     question = current_question(diagnosis) if diagnosis else ""
     return one_line(question, LONGEST_SENTENCE) if question else CHECK_THE_ALERT
 

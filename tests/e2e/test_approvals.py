@@ -14,6 +14,11 @@ pytestmark = pytest.mark.e2e
 SCENARIO, SEED = "storage_failure", 1
 """Its certified plan grows a volume, which nothing takes back: a person must agree."""
 END_MS = 300_000
+SECOND_OPTION = """(option) => {
+    option.firstChild.insertAdjacentHTML("beforeend", `<p id="added">${"A warning. ".repeat(20)}</p>`);
+    option.after(option.cloneNode(true));
+}"""
+"""Adds what a model's conclusion can bring: a long warning, and another option."""
 
 
 def waiting(server: Server, run: str) -> tuple[str, str]:
@@ -28,6 +33,16 @@ def waiting(server: Server, run: str) -> tuple[str, str]:
     return wait_until(found, 90, f"a question of {run}")
 
 
+def assert_approve_keeps_its_place(question) -> None:
+    page, approve = question.page, question.first.get_by_role("button", name="Approve")
+    for width in (390, 1440):
+        page.set_viewport_size({"width": width, "height": 900})
+        before = approve.bounding_box()
+        question.evaluate(SECOND_OPTION)
+        assert approve.bounding_box() == before
+        page.evaluate("document.querySelectorAll('.approval + .approval, #added').forEach((each) => each.remove())")
+
+
 def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_out(
     server: Server, viewer: Viewer
 ) -> None:
@@ -36,6 +51,7 @@ def test_a_person_changes_the_plan_agrees_and_it_is_voted_on_anew_and_carried_ou
     question = question_of(page, incident)
     for said in ("Cannot be undone", "practice-irreversible", "agents agree", "Checks after the action", plan):
         expect(question).to_contain_text(said)
+    assert_approve_keeps_its_place(question)
     expect(press(page, "Approve").get_by_text("Sign in to answer")).to_be_visible()
     expect(press(page).get_by_role("button", name="Approve")).to_have_count(0)
     press(page, "Cancel")

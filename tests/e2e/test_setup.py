@@ -44,6 +44,7 @@ def connect_a_model(page):
         form.get_by_label("May notifications").select_option("yes")
         form.get_by_role("button", name="Test and save").click()
         expect(step).to_contain_text("The model is saved. scripted got it right", timeout=90_000)
+    expect(step.get_by_role("status")).to_be_in_viewport(ratio=1)
     expect(step.get_by_role("log")).to_contain_text("It called read_changes")
     expect(form.get_by_label("API key")).to_be_empty()
     assert "s3cret-key" not in page.content()

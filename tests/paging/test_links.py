@@ -198,6 +198,7 @@ async def test_the_card_has_the_models_title_only_if_a_message_to_its_owner_may_
     await conclude(shop.database, (await shop.incident("Errors")).id, cause(), at=shop.now, **WORDS)
     assert TITLE not in (await shop.client.get(link)).text
     shop.notifications.message_text.may_quote_model = True
-    assert f"unverified words (high confidence): {TITLE}. The built-in checks" in (await shop.client.get(link)).text
+    shown = re.sub("(<[^>]+>)+", " ", (await shop.client.get(link)).text)
+    assert f"unverified words (high confidence) {TITLE} The built-in checks" in shown
     await shop.give_roles(ana="responder:checkout")
     assert TITLE not in (await shop.client.get(link)).text

@@ -8,6 +8,7 @@ from incident_commander.domain.model_investigation import ModelFix
 from incident_commander.domain.model_opinion import opinion_of
 from incident_commander.domain.model_proposals import proposal_of
 from incident_commander.domain.telemetry import Snapshot
+from incident_commander.domain.texts.wording import plan_text
 from incident_commander.views.dashboard.cards import agent_cards
 from incident_commander.views.limited import record_for_messages, record_within
 from incident_commander.views.model.suggestions import suggestions_view
@@ -87,12 +88,18 @@ def test_partial_agreement_does_not_relax_the_need_for_approval(found, agreement
 def test_the_title_leads_over_a_confirmed_cause_and_both_are_shown():
     shown = record(CONFIRMED, *model(cause(), **WORDS))
     answers = page(shown)
-    assert (answers.model_label, answers.model_notes) == ("The model's conclusion, with high confidence", (SUMMARY,))
+    assert answers.model_label == "The model's conclusion (high confidence, not verified)"
+    assert answers.model_notes == (SUMMARY,)
     assert answers.other_opinion == CHECKS_DISAGREE
     for question in ("What should I do?", "status"):
         assert f"{QUOTED} {CHECKS_DISAGREE}" in search(question, data_of(shown)).text
     printed = model_text(model_report(shown.standing_investigation, "live", story.DIAGNOSIS))
     assert f"Answer: The model says: {TITLE} (high confidence). {CHECKS_DISAGREE}" in " ".join(printed.split())
+
+
+def test_if_only_the_model_has_a_cause_the_next_step_is_about_that_cause():
+    assert page(record(*model(cause()), status="escalated")).needed.startswith("Check the model's evidence")
+    assert not page(record(*model(cause(), confidence="low"), status="escalated")).needed.startswith("Check the model")
 
 
 def test_two_faults_a_link_and_a_continued_conclusion_are_shown_as_such_to_every_reader():
@@ -136,8 +143,9 @@ def test_without_a_proposed_fix_the_page_says_why_and_shows_the_models_steps():
     withheld = fix.updated({"withheld": "No cited metric shows the fault in orders-db."})
     unfitting = record(*model(cause()))
     assert ("no available action fits" in steps(unfitting)[0], steps(unfitting)[1]) == (True, f"Run {COMMAND}")
+    assert steps(record(*model(cause(), confidence="low")))[0].endswith("because its confidence is low.")
     assert steps(record(*model(cause(), fix=withheld))) == (
-        f"The model's fix is not proposed. {withheld.withheld}",
+        f"The model chose this fix: {plan_text(fix.plan)}. That fix is not proposed. {withheld.withheld}",
         f"Run {COMMAND}",
     )
     plan = proposal_of(concluded(cause(), fix=fix)).plan

@@ -104,9 +104,14 @@ def quoted_opinion(opinion: ModelOpinion, *, with_summary: bool = True) -> str:
     said = opinion.conclusion
     if not said.title:
         return brief_opinion(opinion)
-    label = f"In the model's unverified words ({said.confidence} confidence):"
     summary = full_stop(said.summary) if with_summary else ""
-    return paragraph(label, full_stop(said.title), summary, *opinion_notes(opinion))
+    return paragraph(f"{title_label(opinion)}:", full_stop(said.title), summary, *opinion_notes(opinion))
+
+
+def title_label(opinion: ModelOpinion) -> str:
+    """Return the words that mark a title as the model's own, or an empty string if the opinion has no title."""
+    said = opinion.conclusion
+    return said.title and f"In the model's unverified words ({said.confidence} confidence)"
 
 
 def opinion_notes(opinion: ModelOpinion) -> tuple[str, ...]:

@@ -85,6 +85,12 @@ class WhenShown(_InBrowser):
     on_shown: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
+class ScrollIntoView(_InBrowser):
+    """Scrolls the page as little as possible to show this place, when it appears and whenever its key changes."""
+
+    tag = "ScrollIntoView"
+
+
 class Age(_InBrowser):
     """Shows the time that has passed since an ISO 8601 timestamp."""
 

@@ -22,14 +22,15 @@ def approvals() -> rx.Component:
     return rx.el.div(rx.foreach(LiveState.approvals, _approval), class_name="approvals")
 
 
-def _approval(row: ApprovalRow) -> rx.Component:
+def _approval(row: ApprovalRow, position: int) -> rx.Component:
+    """Render one option. Only the oldest has the primary button, so that nothing changes when another one arrives."""
     answers = rx.fragment(
         opener("Deny", "deny", "danger"),
         rx.cond(IS_REAL, opener("Fix it myself", "by-hand")),
-        opener("Approve", "approve", "primary"),
+        opener("Approve", "approve", rx.cond(position == 0, "primary", "secondary")),
     )
     return rx.el.section(
-        rx.el.div(rx.el.h2(row.text), _summary(row), _disagreement(row), _refusal(row)),
+        rx.el.div(rx.el.h2(row.text), _summary(row), _disagreement(row), _objections(row), _refusal(row)),
         rx.el.div(rx.cond(_is_refused(row), opener("See the plan", "approve"), answers), class_name="buttons"),
         WhenShown.create(on_shown=ApproversState.look),
         _approve(row),
@@ -44,7 +45,7 @@ def _approval(row: ApprovalRow) -> rx.Component:
         ),
         key=row.plan + row.disagreement_key,
         class_name="approval",
-        aria_label="Your decision",
+        aria_label=f"Your decision: {row.text}",
         data_plan=row.plan,
         data_incident=row.incident_id,
     )
@@ -84,8 +85,9 @@ def _summary(row: ApprovalRow) -> rx.Component:
 
 
 def _objections(row: ApprovalRow) -> rx.Component:
-    listed = rows(row.objections, rx.el.li, class_name="approval-checks")
-    return rx.cond(row.objections, rx.el.div(icon("triangle-alert"), listed, class_name="callout", data_tone="warn"))
+    listed = rows(row.objections, rx.el.li, class_name=None)
+    shown = rx.el.div(icon("triangle-alert"), listed, class_name="callout objections", data_tone="warn")
+    return rx.cond(row.objections, shown)
 
 
 def _disagreement(row: ApprovalRow) -> rx.Component:

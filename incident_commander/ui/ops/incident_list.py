@@ -126,12 +126,13 @@ def _older(rows: tuple[ShownRow, ...]) -> rx.Component:
 
 
 def _row(row: ShownRow) -> rx.Component:
+    is_repeated_below = rx.Var.create(row.large) & (row.summary == row.outage.cause)
     return rx.el.li(
         rx.cond(row.selectable, _checkbox(row.selected, f"Select {row.title}")),
         rx.el.span(class_name="severity-mark", data_severity=row.severity, aria_hidden="true"),
         rx.el.a(row.title, href=f"{INCIDENTS}{row.id}", class_name="incident-title"),
         rx.cond(
-            (row.summary != "") | (row.found_in != ""),
+            ((row.summary != "") & ~is_repeated_below) | (row.found_in != ""),
             rx.el.p(rx.cond(row.found_in != "", rx.el.mark(row.found_in)), row.summary, class_name="incident-summary"),
         ),
         rx.el.p(

@@ -20,7 +20,9 @@ They are hidden while a fix awaits approval, so that the page asks for only one 
 def cause_controls() -> rx.Component:
     """Render a person's feedback on the cause of a real incident, or the feedback buttons."""
     label = LiveState.label
-    correct = rx.cond(label.buttons, "Correct", "State the cause")
+    correct = rx.match(
+        rx.Var.create(label.buttons).length(), (0, "State the cause"), (1, "Correct"), "Correct the cause"
+    )
     initial = {name: getattr(label.form, name) for name in CorrectionForm.model_fields}
     buttons = rx.el.div(
         rx.cond(label.said != "", command("Withdraw", "withdraw-label"), rx.foreach(label.buttons, _confirm)),

@@ -4,7 +4,7 @@ import reflex as rx
 
 from ...views.findings import EvidenceRow, HypothesisRow, PredictionRow
 from ...views.pages.inaction import Obstacle
-from ..components.badges import chip, provenance
+from ..components.badges import provenance
 from ..components.charts import plot
 from ..components.commands import command
 from ..components.graph import graph_node, service_graph
@@ -94,11 +94,11 @@ def _cause() -> rx.Component:
     answers = LiveState.answers
     quotations = rx.foreach(answers.quotations, lambda quotation: rx.el.p(quotation, class_name="quotation"))
     other_opinion = rx.cond(answers.other_opinion != "", rx.el.p(answers.other_opinion, id="other-opinion"))
-    label = rx.el.p(answers.model_label, chip("Not verified"), id="model-label", class_name="row-meta")
+    label = rx.el.p(answers.model_label, id="model-label")
     by_model = rx.fragment(
         rx.el.strong(answers.headline),
         rx.cond(answers.model_label != "", label),
-        rx.foreach(answers.model_notes, lambda note: rx.el.p(note)),
+        rx.foreach(answers.model_notes, lambda note: rx.el.p(note, class_name="model-note")),
         other_opinion,
         quotations,
     )
@@ -111,7 +111,7 @@ def _cause() -> rx.Component:
 
 def _model_steps() -> rx.Component:
     answers = LiveState.answers
-    steps = rx.el.p(rx.el.strong("The model's steps (not checked): "), answers.model_step, class_name="quotation")
+    steps = rx.el.p(rx.el.strong("The model's steps (not checked)"), answers.model_step, class_name="quotation")
     shown = rx.el.div(rx.el.p(answers.no_model_fix), rx.cond(answers.model_step != "", steps), id="model-steps")
     return rx.cond(answers.no_model_fix != "", shown)
 

@@ -5,42 +5,44 @@ import reflex as rx
 from ...onboarding import model_terms as terms
 from ...onboarding.saved import Provider
 from ...views.setup_model import ProviderView
+from ..components.browser import ScrollIntoView
 from ..components.commands import command
 from ..components.dialogs import dialog, opener
 from ..components.operator import choice, control_form, field, for_operators, hidden, problem, submit
-from ..components.panels import expandable, muted, rows
+from ..components.panels import expandable, fact, muted, rows
+from ..operator import OperatorState
 from .parts import IS_ADMIN, SECRET, button, result, step, trial
 from .state import SetupState
 
 _VIEW = SetupState.view.model
+_HAS_NEWS = rx.Var.create(SetupState.progress).bool() | OperatorState.told_by.startswith("save ai")
+"""Whether there is progress or a result to show. Both are below the forms, and on a phone below the screen."""
 _ANSWERS = (("", "Choose an answer"), ("yes", "Yes, include its text"), ("no", "No, keep its text on the pages"))
 _VARIABLES = "IC_AI=anthropic  # or aws, or openai\nIC_AI_MODEL=your-model\nIC_AI_API_KEY=your-key"
 
 
 def model() -> rx.Component:
     """Render what a model is sent and what it costs, the form for each provider, and the test."""
-    forms = rx.el.div(_bedrock(), _anthropic(), _compatible())
-    connected = rx.el.div(
-        muted(_VIEW.price),
-        rx.el.div(
-            trial("ai", "Test the model"),
-            rx.cond(_VIEW.uses_bedrock, trial("ai", "Test all AWS AI services", name="aws")),
-            class_name="buttons",
-        ),
-        rx.cond(IS_ADMIN & ~_VIEW.is_text_locked, _text_form()),
-        class_name="channel-form",
+    tests = (
+        trial("ai", "Test the model"),
+        rx.cond(_VIEW.uses_bedrock, trial("ai", "Test all AWS AI services", name="aws")),
+    )
+    buttons = rx.el.div(
+        rx.cond(_VIEW.is_connected, rx.fragment(*tests)),
+        rx.cond(_VIEW.is_saved, opener("Disconnect", "disconnect-model", "quiet-button")),
+        class_name="buttons",
     )
     return step(
         "ai",
         "A language model investigates each serious incident, explains it, proposes a fix and answers your questions.",
-        rx.el.p(terms.WHAT_IS_SENT),
-        rx.el.p(_VIEW.usage),
-        rx.cond(_VIEW.is_connected, connected),
-        rx.cond(SetupState.ready & ~_VIEW.is_locked, for_operators(forms, to="connect a model", right="administer")),
+        rx.cond(_VIEW.is_connected, _connected(), _unconnected()),
+        rx.cond(IS_ADMIN & (_VIEW.is_connected | _VIEW.is_saved), buttons),
         muted(terms.WHAT_THE_TEST_DOES),
         rx.el.div(rows(SetupState.progress, rx.el.li, ordered=True, class_name="test-progress"), role="log"),
         result("ai"),
-        rx.cond(IS_ADMIN & _VIEW.is_saved, rx.el.div(opener("Disconnect", "disconnect-model", "quiet-button"))),
+        rx.cond(
+            _HAS_NEWS, ScrollIntoView.create(key=f"{rx.Var.create(SetupState.progress).length()} {OperatorState.busy}")
+        ),
         expandable(
             "Use environment variables instead",
             rx.el.p("Add this to ", rx.el.code(".env"), " and restart. It overrides what is saved here."),
@@ -63,15 +65,41 @@ def disconnect_dialog() -> rx.Component:
     )
 
 
+def _unconnected() -> rx.Component:
+    choose = rx.el.div(rx.el.h3("Choose a provider"), _providers())
+    return rx.fragment(
+        _terms(),
+        rx.cond(SetupState.ready & ~_VIEW.is_locked, for_operators(choose, to="connect a model", right="administer")),
+    )
+
+
+def _connected() -> rx.Component:
+    text_form = expandable("The model's text in messages", _text_form(), open=_VIEW.text_answer == "")
+    return rx.el.div(
+        expandable("What is sent, and what it costs", _terms(" ", _VIEW.price)),
+        rx.cond(IS_ADMIN & ~_VIEW.is_text_locked, text_form),
+        rx.cond(IS_ADMIN & ~_VIEW.is_locked, expandable("Change the model", _providers())),
+    )
+
+
+def _terms(*price: str) -> rx.Component:
+    return rx.el.dl(
+        fact("What is sent", terms.WHAT_IS_SENT),
+        fact("What it costs", rx.fragment(_VIEW.usage, *price)),
+        class_name="facts stacked",
+    )
+
+
+def _providers() -> rx.Component:
+    return rx.el.div(_bedrock(), _anthropic(), _compatible(), class_name="providers")
+
+
 def _bedrock() -> rx.Component:
     return _provider(
         "aws",
         _VIEW.aws,
         field("AWS region", "region", required=True, default_value=_VIEW.region),
-        rx.el.div(
-            muted("The server's own AWS credentials are used. They need the permission bedrock:InvokeModel."),
-            class_name="wide",
-        ),
+        muted("The server's own AWS credentials are used. They need the permission bedrock:InvokeModel."),
     )
 
 
@@ -81,8 +109,8 @@ def _anthropic() -> rx.Component:
         "anthropic",
         shown,
         _key_field("API key", shown),
-        field("Model", "model", wide=False, required=True, default_value=shown.model, spell_check=False),
-        field("API URL", "url", wide=False, required=True, default_value=shown.url, spell_check=False),
+        field("Model", "model", required=True, default_value=shown.model, spell_check=False),
+        field("API URL", "url", required=True, default_value=shown.url, spell_check=False),
     )
 
 
@@ -92,14 +120,14 @@ def _compatible() -> rx.Component:
         "openai",
         shown,
         field("API URL", "url", required=True, default_value=shown.url, placeholder=example, spell_check=False),
-        field("Model", "model", wide=False, required=True, default_value=shown.model, spell_check=False),
-        _key_field("API key (if the server needs one)", shown, wide=False),
+        field("Model", "model", required=True, default_value=shown.model, spell_check=False),
+        _key_field("API key (if the server needs one)", shown),
     )
 
 
-def _key_field(label: str, shown: ProviderView, *, wide: bool = True) -> rx.Component:
+def _key_field(label: str, shown: ProviderView) -> rx.Component:
     kept = rx.cond(shown.has_key, "Leave empty to keep the key for the same URL", "")
-    return field(label, "key", wide=wide, placeholder=kept, **SECRET)
+    return field(label, "key", wide=True, placeholder=kept, **SECRET)
 
 
 def _provider(provider: Provider, shown: ProviderView, *fields: rx.Component) -> rx.Component:
@@ -133,8 +161,7 @@ def _text_form() -> rx.Component:
 
 def _text_question() -> rx.Component:
     answer = _VIEW.text_answer
-    return rx.el.div(
+    return rx.fragment(
         choice(terms.TEXT_QUESTION, "text", _ANSWERS, required=True, default_value=answer, key=answer),
         muted(terms.TEXT_EXPLANATION),
-        class_name="wide",
     )

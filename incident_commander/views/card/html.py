@@ -16,52 +16,50 @@ from .choices import Choice, Offer
 from .content import Summary
 
 MOST_WORDS = 59
-"""The most words that a person who has just woken up is asked to read. Beyond it, the next step is folded."""
+"""The most words that a person who has just woken up is asked to read. Beyond it, the next step is folded.
+
+A proposed fix is never folded.
+"""
 _FEWEST_WORDS_OF_STEP = 4
 _CLOCK = re.compile(r"\b([01]\d|2[0-3]):([0-5]\d)(?::[0-5]\d)? UTC\b")
 _BRAND = "Incident Commander"
 
 
 def card_page(summary: Summary, offer: Offer) -> str:
-    cause = f'<p class="cause">{_with_times(summary.cause, summary.began_at)}</p>' if summary.cause else ""
     symptom = f"<p>{escape(summary.symptom)}</p>" if summary.symptom else ""
-    above = _heading(summary) + symptom + cause + (_plot(summary.plot) if summary.plot else "")
+    above = _heading(summary) + symptom + _cause(summary) + (_plot(summary.plot) if summary.plot else "")
     below = _warnings(summary.approval_refusal, summary.handover)
     if summary.escalates_at is not None:
         below += f'<p class="soft">{escape(summary.escalation)} at {_time(summary.escalates_at)}.</p>'
-    if offer.state:
-        tone = "good" if offer.is_done else "warn"
-        below += f'<p role="status" class="callout" data-tone="{tone}">{escape(offer.state)}</p>'
-    below += _buttons(*(_choice(each, is_primary=place == 0) for place, each in enumerate(offer.choices)))
-    label = "Proposed fix" if summary.needs_approval else "Next step"
-    room = MOST_WORDS - len(re.sub("<[^>]*>", " ", f"{_BRAND} {above} {label} {below}".replace("</time>", "")).split())
-    return _page(summary.title, above + _next_step(label, summary.next_step, room) + below, summary.severity)
+    below += _footer(offer)
+    return _page(summary.title, above + _step(summary, f"{above} {below}") + below, summary.severity)
 
 
 def approval_page(summary: Summary, options: Sequence[ApprovalRow], approver: str, incident_url: str) -> str:
     """Return the card that shows each plan with its consequences, and the button that approves it."""
-    other = _choice(Choice("Deny or change the fix", incident_url), is_primary=False)
-    *earlier, last = options
-    content = _heading(summary) + (_warnings("There are two fixes. Approve one of them.") if earlier else "")
-    for each in earlier:
-        content += _option(each) + _buttons(_approve(each, approver, incident_url, is_primary=False))
-    content += _option(last) + '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
-    content += _buttons(_approve(last, approver, incident_url, is_primary=not earlier), other)
-    return _page(summary.title, content, summary.severity)
+    refusal = '<p id="refusal" role="alert" class="callout" data-tone="bad" hidden></p>'
+    if len(options) > 1:
+        offered = (_option(each, _approve(each, approver, incident_url, is_primary=False)) for each in options)
+        content, buttons = f"<p>There are two fixes. Approve one of them.</p>{''.join(offered)}", []
+    else:
+        content, buttons = _option(options[0]), [_approve(options[0], approver, incident_url, is_primary=True)]
+    may_change = not all(each.is_proposal for each in options)
+    other = _choice(Choice("Deny or change the fix" if may_change else "Deny the fix", incident_url), is_primary=False)
+    return _page(summary.title, _heading(summary) + content + refusal + _buttons(*buttons, other), summary.severity)
 
 
-def _option(asked: ApprovalRow) -> str:
+def _option(asked: ApprovalRow, button: str = "") -> str:
     undo = "<strong>Cannot be undone.</strong>" if asked.irreversible else "Can be undone."
     denied = (f"Denied before: {each}" for each in asked.denied_before[:1])
     checks = "".join(f"<li>{escape(each)}</li>" for each in asked.checks)
     return (
-        f'<section class="step"><h2>{escape(asked.source or "Proposed fix")}</h2>'
+        f'<section class="step option"><h2>{escape(asked.source or "Proposed fix")}</h2>'
         f'<p class="cause">{escape(asked.text)}</p>'
-        f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p></section>"
+        f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p>"
         + _warnings(asked.disagreement, " ".join(asked.objections), *denied)
         + f"<details><summary>Reasons and checks</summary><p>{escape(asked.rationale)}</p>"
         f"<h2>Also affected</h2><p>{escape(asked.blast_radius)}</p>"
-        f"<h2>Checks after the action</h2><ul>{checks}</ul></details>"
+        f"<h2>Checks after the action</h2><ul>{checks}</ul></details>{button}</section>"
     )
 
 
@@ -97,15 +95,34 @@ def _warnings(*sentences: str) -> str:
     return "".join(f'<p class="callout" data-tone="warn">{escape(each)}</p>' for each in sentences if each)
 
 
-def _next_step(label: str, step: str, room: int) -> str:
-    words, shown = step.split(), max(room, _FEWEST_WORDS_OF_STEP)
-    if not words:
+def _cause(summary: Summary) -> str:
+    if not summary.cause:
         return ""
-    body = f"<p>{escape(step)}</p>"
-    if len(words) > shown:
+    label = f"<h2>{escape(summary.cause_label)}</h2>" if summary.cause_label else ""
+    cause, other = (_with_times(each, summary.began_at) for each in (summary.cause, summary.other_opinion))
+    other_opinion = f'<p class="soft">{other}</p>' if other else ""
+    return f'<div class="answer">{label}<p class="cause">{cause}</p>{other_opinion}</div>'
+
+
+def _step(summary: Summary, surroundings: str) -> str:
+    """Return the proposed fix, or else as much of the next step as the card's other HTML leaves room for."""
+    if not (words := summary.next_step.split()):
+        return ""
+    label = "Proposed fix" if summary.needs_approval else "Next step"
+    used = len(re.sub("<[^>]*>", " ", f"{_BRAND} {label} {surroundings}".replace("</time>", "")).split())
+    shown = max(MOST_WORDS - used, _FEWEST_WORDS_OF_STEP)
+    body = f"<p>{escape(summary.next_step)}</p>"
+    if len(words) > shown and not summary.needs_approval:
         start, rest = (escape(" ".join(part)) for part in (words[:shown], words[shown:]))
         body = f'<details class="rest"><summary>{start}</summary>{rest}</details>'
     return f'<section class="step"><h2>{label}</h2>{body}</section>'
+
+
+def _footer(offer: Offer) -> str:
+    tone = "good" if offer.is_done else "warn"
+    state = f'<p role="status" class="callout" data-tone="{tone}">{escape(offer.state)}</p>' if offer.state else ""
+    choices = (_choice(each, is_primary=place == 0) for place, each in enumerate(offer.choices))
+    return f"<footer>{state}{_buttons(*choices)}</footer>"
 
 
 def _plot(chart: ChartView) -> str:

@@ -29,15 +29,17 @@ from ...paging.incident_text import (
 )
 from ..alerts import LinkRow, day_and_time, firing_count, link_rows
 from .address import incident_href
-from .inaction import Obstacle, obstacle
+from .inaction import METRICS, Obstacle, obstacle
 from .incident_data import IncidentData
 
 _WITHOUT_FIX: dict[Outcome, str] = {
-    "cause": "The model proposes no fix, because no available action fits its cause or it chose none of them.",
+    "cause": "The model proposes no fix, because no available action fits its cause.",
     "nothing_wrong": "The model proposes no fix, because it found no fault.",
     "faulty_alert": "The model proposes no fix, because no action changes an alert rule.",
     "cannot_tell": "The model proposes no fix, because it cannot tell what the cause is.",
 }
+_TOO_UNSURE = "The model proposes no fix, because its confidence is low."
+_NO_ACTION_ON_MODEL = "The agents took no action, because they act only on a cause that the built-in checks have found."
 
 
 class AnswersView(Value):
@@ -152,16 +154,23 @@ def _with_model_opinion(view: AnswersView, record: IncidentRecord) -> AnswersVie
         return view
     if not opinion.leads:
         return view.updated({"other_opinion": opinion_with_agreement(opinion)})
-    said = opinion.conclusion
+    said, caution = opinion.conclusion, "" if record.label else ", not verified"
     return view.updated(
         {
             "headline": opinion_title(opinion),
-            "model_label": said.title and f"The model's conclusion, with {said.confidence} confidence",
+            "model_label": f"The model's conclusion ({said.confidence} confidence{caution})" if said.title else "",
             "model_notes": tuple(filter(None, (said.summary, *opinion_notes(opinion)))),
             "other_opinion": checks_line(record, opinion),
             "quotations": view.quotations if opinion.found else (),
+            "obstacle": _beside_model(view.obstacle) if opinion.faults else view.obstacle,
         }
     )
+
+
+def _beside_model(found: Obstacle) -> Obstacle:
+    """Reword an obstacle that says that no cause is known, because the page shows the model's cause above it."""
+    is_only_about_cause = found.without_cause and found.href != METRICS
+    return Obstacle(reason=_NO_ACTION_ON_MODEL, remedy=found.remedy) if is_only_about_cause else found
 
 
 def _with_model_steps(view: AnswersView, record: IncidentRecord) -> AnswersView:
@@ -181,9 +190,12 @@ def _why_no_fix(record: IncidentRecord, standing: ModelInvestigation, conclusion
     if standing.fix is not None:
         proposal = proposal_of(standing)
         refusal = why_not_requested(record, proposal) if proposal else standing.fix.withheld
-        return refusal and f"The model's fix is not proposed. {text.as_sentence(refusal)}"
+        chosen = f"The model chose this fix: {text.full_stop(text.plan_text(standing.fix.plan))}"
+        return refusal and f"{chosen} That fix is not proposed. {text.as_sentence(refusal)}"
     is_explained_by_checks = not standing.is_decided and bool(record.diagnosis and record.diagnosis.cause)
-    return _WITHOUT_FIX[conclusion.outcome] if conclusion.check_next and not is_explained_by_checks else ""
+    is_unsure = conclusion.outcome == "cause" and conclusion.confidence == "low"
+    reason = _TOO_UNSURE if is_unsure else _WITHOUT_FIX[conclusion.outcome]
+    return reason if conclusion.check_next and not is_explained_by_checks else ""
 
 
 def _began(record: IncidentRecord) -> str:
