@@ -29,7 +29,7 @@ from ..store.url import shown_url
 from ..telemetry.unconfigured import NoTelemetry
 from ..views.coverage import CONFIRMING, graph_lines
 from .init_model import ModelStep
-from .installed import is_interactive, on_database, person
+from .installed import on_database, person
 
 _FROM_FILE = "Write @FILE to read it from a file."
 SEARCH_SECONDS = 120.0
@@ -75,8 +75,7 @@ def init(
     steps, model_step = _Steps(settings, person(by), test), ModelStep(settings, person(by), test)
     if asks:
         steps.ask_for_prometheus()
-        if is_interactive():  # A script that pipes its answers does not expect this question. It can use the options.
-            model_step.ask()
+        model_step.ask()
         steps.ask_for_channels()
     saved = [steps.connect(url, token)] if url else []
     saved.append(model_step.apply(form, model_text))

@@ -15,7 +15,7 @@ from ..onboarding.saved import Provider
 from ..operating.saved_settings import saved_settings
 from ..reasoning.endpoints.endpoint import missing_package
 from ..store import Database
-from .installed import on_database
+from .installed import is_interactive, on_database
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +28,8 @@ class ModelStep:
 
     def ask(self) -> None:
         """Ask for a model until one is saved or the step is skipped."""
+        if not is_interactive():
+            return  # A script that pipes its answers does not expect this question. It can use the options.
         if self.settings.is_given("ai"):
             typer.echo(f"The language model is set by {origin_of('ai')}.")
             return

@@ -171,7 +171,7 @@ def test_init_connects_a_model_that_doctor_then_uses(tmp_path, monkeypatch):
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("IC_DATA_DIR", raising=False)
-    monkeypatch.setattr("incident_commander.cli.init.is_interactive", lambda: True)
+    monkeypatch.setattr("incident_commander.cli.init_model.is_interactive", lambda: True)
     with model_server(reading_the_changes()) as server:
         done = run("init", typed="\n".join(("", "openai", server.url, MODEL, KEY, "y", "", "")))
         tested = run("doctor", "--test-model", "--json")
