@@ -74,7 +74,7 @@ def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
         "timeline": event_text(record.events[-1]).line,
         "notification": body_of(record, (), "https://ops.example", NOW),
         "Slack": str(escalation(record.incident, "", "https://ops.example", diagnosis)),
-        "card": content._cause(record),
+        "card": content._built_in_cause(record),
         "band": str(situation._outage(record)),
         "agent": finding_of("diagnosis", record).text,
         "MCP": f"{explained.title} {explained.cause} {explained.missing_data}",

@@ -69,7 +69,7 @@ def test_after_the_end_the_answers_say_what_was_done():
 def test_a_database_that_only_suffers_is_not_blamed():
     answer = search("Is it the database?", recorded("database_cascade-3")).text
     assert answer.startswith("These metrics of core-db were abnormal")
-    assert re.search(r"The model (says|suggests).* built-in checks agree", answer)
+    assert re.search(r"In the model's unverified words.* built-in checks agree", answer)
     assert re.search(r"They found that [^.]*pool[^.]* is exhausted", answer)
 
 
