@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 import pytest
 from playwright.sync_api import expect
 
-from incident_commander.reasoning.chat import ToolUse
+from incident_commander.reasoning.chat import ANSWER, ToolUse
 from tests.api.served import webhook
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
@@ -27,12 +27,14 @@ POLICY = 'name = "team"\n[[rules]]\nid = "ask"\nactions = ["restart"]\ndecision 
 
 @dataclass
 class Model:
-    """Calls a tool, invents a quotation, waits for `may_answer`, and then cites a real line."""
+    """Calls a tool, invents a quotation, waits for `may_answer`, cites a real line, and chooses no fix."""
 
     may_answer: threading.Event = field(default_factory=threading.Event)
     turns: int = 0
 
     def __call__(self, sent: Sent) -> ToolUse:
+        if sent.lines("possible actions"):
+            return ToolUse(name=ANSWER, input={"reason": "A restart may only hide the problem.", "action": "none"})
         self.turns += 1
         if self.turns == 1:
             return ToolUse(name="list_metrics", input={"component": "orders"})
@@ -43,12 +45,18 @@ class Model:
 
 
 def history() -> str:
-    """An hour of requests to orders, of which a third have failed for the last five minutes."""
+    """An hour of requests to orders, of which a third have failed for the last five minutes.
+
+    Its connection pool has been full all along. That is no cause for the agents, but is evidence for a restart.
+    """
     now = int(time.time())
     lines = ["# TYPE http_requests counter"]
     for status, counted in (("200", lambda at: 10 * (at - now + 3600)), ("500", lambda at: 5 * max(0, at - now + 300))):
         labels = f'job="orders",instance="127.0.0.1:1",status="{status}"'
         lines += [f"http_requests_total{{{labels}}} {counted(at)} {at}" for at in range(now - 3600, now, 15)]
+    for gauge in ("hikaricp_connections_active", "hikaricp_connections_max"):
+        lines.append(f"# TYPE {gauge} gauge")
+        lines += [f'{gauge}{{job="orders",instance="127.0.0.1:1"}} 10 {at}' for at in range(now - 3600, now, 15)]
     return "\n".join([*lines, "# EOF", ""])
 
 
@@ -115,7 +123,7 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     expect(trace.locator("[data-step=rejected]")).to_contain_text("This is not in the data that was read")
     expect(trace).to_contain_text("unpriced")
     trace.get_by_text("Show the steps").click()
-    trace.get_by_text("Show the data that was sent").click()
+    trace.get_by_text("Show the data that was sent").first.click()
     expect(trace.get_by_text("refer to the estimated onset")).to_be_visible()
     assert axe(page) == []
 
