@@ -3,7 +3,7 @@
 import json
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, NoReturn
 
 import typer
 
@@ -70,7 +70,8 @@ def init(
         raise typer.BadParameter("give --prometheus-url too", param_hint="--prometheus-token")
     url, token, notify_urls = _value(prometheus_url), _value(prometheus_token), list(map(_value, notify_url or ()))
     form = _model_form(model_provider, model_url, model, _value(model_key), model_region)
-    settings, asks = read_settings(), not (no_input or url or notify_urls or form or model_text is not None)
+    has_model_options = form is not None or model_text is not None
+    settings, asks = read_settings(), not (no_input or url or notify_urls or has_model_options)
     is_new = _open_installation(settings)
     steps, model_step = _Steps(settings, person(by), test), ModelStep(settings, person(by), test)
     if asks:
@@ -79,18 +80,38 @@ def init(
         steps.ask_for_channels()
     saved = [steps.connect(url, token)] if url else []
     saved.append(model_step.apply(form, model_text))
+    has_other_options = any((url, notify_urls, service, overwrite, folder != Path()))
+    if has_model_options and not has_other_options:
+        _finish_model_only(is_saved=all(saved), is_new=is_new)
     saved += [steps.add_channel(each) for each in notify_urls]
+    written, is_unreadable = _write_starter_files(steps, service or (), folder, overwrite=overwrite, asks=asks)
+    _print_when_used(is_new=is_new)
+    _print_next_steps(settings, folder, written)
+    raise typer.Exit(0 if all(saved) and not is_unreadable else 1)
+
+
+def _finish_model_only(*, is_saved: bool, is_new: bool) -> NoReturn:
+    """End a run that was only asked to set up the model, without searching for services or writing files."""
+    if not is_saved:
+        raise typer.Exit(1)
+    _print_when_used(is_new=is_new)
+    raise typer.Exit(0)
+
+
+def _write_starter_files(
+    steps: "_Steps", added: Sequence[str], folder: Path, *, overwrite: bool, asks: bool
+) -> tuple[list[StarterFile], bool]:
+    """Search for services, and return the files that were written and whether a failure left no service to list."""
     found = steps.discover()
     if lines := graph_lines(found.coverage):
         typer.echo("\n".join(("", *lines, "")))
     if asks and (inferred := unconfirmed(found.coverage)):
         steps.ask_to_confirm(inferred)
-    services = sorted({*found.services, *filter(None, map(str.strip, service or ()))})
+    services = sorted({*found.services, *filter(None, map(str.strip, added))})
     is_unreadable = found.has_failures and not services
     files = _policy_only() if is_unreadable else starter_files(services, found.coverage.topology)
     written = [each for each in files if _write(folder / each.name, each.text, overwrite=overwrite, asks=asks)]
-    _print_next_steps(settings, folder, written, is_new=is_new)
-    raise typer.Exit(0 if all(saved) and not is_unreadable else 1)
+    return written, is_unreadable
 
 
 def _model_form(provider: str, url: str, model: str, key: str, region: str) -> ModelForm | None:
@@ -242,11 +263,14 @@ def _write(path: Path, text: str, *, overwrite: bool, asks: bool) -> bool:
     return True
 
 
-def _print_next_steps(settings: Settings, folder: Path, written: Sequence[StarterFile], *, is_new: bool) -> None:
+def _print_when_used(*, is_new: bool) -> None:
     if is_new:
         typer.echo("\nThis installation is new. To start it, run `incident-commander up` here with the same settings.")
     else:
         typer.echo("\nA running server of this installation uses the saved connections within seconds.")
+
+
+def _print_next_steps(settings: Settings, folder: Path, written: Sequence[StarterFile]) -> None:
     if written:
         typer.echo("To use the files, review them, add these lines to .env and restart the server:\n")
         for each in written:

@@ -12,7 +12,7 @@ from ..onboarding.entries import NotSaved
 from ..onboarding.model_entry import ModelForm
 from ..onboarding.origins import origin_of
 from ..onboarding.saved import Provider
-from ..operating.saved_settings import saved_settings
+from ..operating.saved_settings import saved_settings, with_saved_model
 from ..reasoning.endpoints.endpoint import missing_package
 from ..store import Database
 from .installed import is_interactive, on_database
@@ -50,9 +50,14 @@ class ModelStep:
 
     def apply(self, form: ModelForm | None, text_in_messages: bool | None) -> bool:
         """Save what the options give, and return whether all of it was saved."""
-        if form is not None:
-            return self._connect(form, text_in_messages)
-        return text_in_messages is None or self._choose_text(text_in_messages)
+        if form is None:
+            return text_in_messages is None or self._choose_text(text_in_messages)
+        if not self._connect(form, text_in_messages):
+            return False
+        typer.echo(f"\n{terms.WHAT_IS_SENT}")
+        typer.echo(terms.usage_text(self.settings))
+        typer.echo(terms.connected_price_text(with_saved_model(self.settings)))
+        return True
 
     def _connect(self, form: ModelForm, text_in_messages: bool | None) -> bool:
         """Test and save a model, and return whether it was saved."""

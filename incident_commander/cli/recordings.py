@@ -12,6 +12,7 @@ from pydantic import Field
 from ..domain.base import Value
 from ..domain.files.toml import load_toml
 from ..domain.settings import read_settings
+from ..operating.saved_settings import with_saved_model
 from ..replay.differences import differences
 from ..replay.recording import Recording, UnreadableRecording, load_recording, write_recording
 from ..sandbox import load_scenarios
@@ -74,7 +75,7 @@ def record_scenarios(
 
 
 def _runs(services: Services, record: Path | None, replay: Path | None) -> DemoRuns:
-    settings = read_settings()
+    settings = with_saved_model(read_settings()) if "model" in services else read_settings()
     require_model(settings, services, record, replay)
     if services == "local":
         return DemoRuns(at_once=1)

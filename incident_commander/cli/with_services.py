@@ -14,7 +14,7 @@ Services = Annotated[
     Literal["local", "aws", "model", "aws+model"],
     typer.Option(
         "--with",
-        help="Give `aws` to call the configured AI services of AWS, `model` to have the model at IC_AI_BASE_URL "
+        help="Give `aws` to call the configured AI services of AWS, `model` to have your language model "
         "investigate, or `aws+model` for both. This may cost money.",
     ),
 ]
@@ -64,7 +64,8 @@ def require_model(settings: Settings, services: Services, record: Path | None, r
             raise typer.BadParameter("--record and --replay need --with model or --with aws+model")
     elif settings.ai not in ("openai", "anthropic") and not (services == "aws+model" and replay and not record):
         raise typer.BadParameter(
-            "set IC_AI to openai or anthropic, and set IC_AI_BASE_URL and IC_AI_MODEL", param_hint=f"--with {services}"
+            "connect an openai or anthropic model with `init`, or set IC_AI, IC_AI_BASE_URL and IC_AI_MODEL",
+            param_hint=f"--with {services}",
         )
 
 

@@ -128,7 +128,7 @@ class Changes:
 
             checked = await check_model(self.database, entry.applied_to(self.settings), report)
             if checked.state == "down":
-                raise NotSaved(f"Nothing was saved. {checked.detail}")
+                raise NotSaved(f"The model was not saved. {checked.detail}")
         async with self.database.write() as unit:
             await SavedValues(self.database, unit).put_model(entry)
             await _record(unit, by, f"connected {entry.name}")

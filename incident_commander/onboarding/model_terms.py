@@ -7,7 +7,7 @@ from ..domain.base import utc_now
 from ..domain.settings import Settings
 from ..domain.texts.wording import exact_usd
 from ..reasoning.costs.prices import load_prices
-from ..reasoning.endpoints.endpoint import ANTHROPIC_URL
+from ..reasoning.endpoints.endpoint import ANTHROPIC_URL, endpoint_of
 from ..reasoning.models import load_models
 from .saved import Provider
 
@@ -60,6 +60,13 @@ def default_price_text(provider: Provider, settings: Settings) -> str:
     if provider == "anthropic":
         return price_text(DEFAULT_ANTHROPIC_MODEL, ANTHROPIC_URL)
     return "The price depends on the model. The test shows it if it is known."
+
+
+def connected_price_text(settings: Settings) -> str:
+    """Say what an incident costs with the model in the settings."""
+    if (endpoint := endpoint_of(settings)) is None:
+        return bedrock_price_text(settings)
+    return price_text(endpoint.model, endpoint.url, endpoint.usd_per_million)
 
 
 def bedrock_price_text(settings: Settings) -> str:

@@ -74,9 +74,4 @@ def model_view(setup: Setup) -> ModelView:
 
 
 def _price(setup: Setup) -> str:
-    if (services := setup.model.services) is None:
-        return ""
-    if services.endpoint is None:
-        return terms.bedrock_price_text(setup.model.settings)
-    endpoint = services.endpoint.endpoint
-    return terms.price_text(endpoint.model, endpoint.url, endpoint.usd_per_million)
+    return "" if setup.model.services is None else terms.connected_price_text(setup.model.settings)

@@ -2,7 +2,7 @@
 
 import json
 from pathlib import Path
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from typer.testing import CliRunner
@@ -78,7 +78,7 @@ async def test_a_wrong_answer_is_saved_with_a_warning_and_a_refused_second_turn_
     with model_server(undecided, check=refusing_tool_results) as server:
         async with team_in(tmp_path) as team:
             setup = team.commander.operations.setup
-            with pytest.raises(NotSaved, match=r"Nothing was saved\. The account has no credit left"):
+            with pytest.raises(NotSaved, match=r"The model was not saved\. The account has no credit left"):
                 await connect(reading_the_changes())
             assert setup.model.services is None
             server.check = lambda request: None
@@ -109,7 +109,7 @@ def test_a_key_is_not_kept_for_another_provider_and_a_query_is_kept_apart_from_t
     ("form", "message"),
     [
         (ModelForm("gemini"), "Choose one of these providers"),
-        (ModelForm("anthropic"), "api.anthropic.com needs an API key. Set the key in Setup."),
+        (ModelForm("anthropic"), "api.anthropic.com needs an API key. Set the key .on the Setup page"),
         (ModelForm("openai", "http://ada:s3cret@gpu/v1", "m"), "without a user name or a password"),
         (ModelForm("openai", "http://gpu/v1"), "Enter the name that the server uses"),
         (ModelForm("openai", "http://gpu/v1", "m", "s3cret key"), "contains a space"),
@@ -182,3 +182,36 @@ def test_init_connects_a_model_that_doctor_then_uses(tmp_path, monkeypatch):
     assert all(each in done.stdout for each in (terms.WHAT_IS_SENT, terms.TEXT_QUESTION, "scripted got it right"))
     assert [each["result"] for each in json.loads(tested.stdout)["checks"]] == ["ok"]
     assert ("do not contain the model's own text" in again.stdout, keys_sent(server)) == (True, {f"Bearer {KEY}"})
+
+
+@pytest.mark.parametrize("is_key_right", [True, False])
+def test_init_with_only_a_models_options_does_nothing_else(tmp_path, monkeypatch, is_key_right):
+    def check(request):
+        if not is_key_right:
+            raise HttpError(401, "invalid key")
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("IC_DATA_DIR", raising=False)
+    with model_server(reading_the_changes(), check=check) as server:
+        words = ["init", "--model-provider", "openai", "--model-url", server.url, "--model", MODEL, "--model-key", KEY]
+        done = CliRunner().invoke(command_line(["init"]), words)
+    assert (done.exit_code, list(tmp_path.glob("*.toml"))) == (0 if is_key_right else 1, [])
+    assert "alertmanager" not in done.output.lower()
+    terms_shown = [each in done.stdout for each in (terms.WHAT_IS_SENT, "The budgets are", f"The price of {MODEL}")]
+    assert terms_shown == [is_key_right] * 3
+    assert ("The model was not saved" in done.stderr) != is_key_right
+
+
+def test_record_scenarios_uses_the_saved_model(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.delenv("IC_DATA_DIR", raising=False)
+    runs = Mock()
+    monkeypatch.setattr("incident_commander.cli.recordings.DemoRuns", runs)
+    monkeypatch.setattr("incident_commander.cli.recordings._record_all", AsyncMock(return_value=[]))
+    for words in (
+        ["init", "--model-provider", "anthropic", "--model-key", KEY, "--no-test"],
+        ["record-scenarios", "--with", "model"],
+    ):
+        assert CliRunner().invoke(command_line(words[:1]), words).exit_code == 0
+    variables = runs.call_args.kwargs["services"]
+    assert (variables["IC_AI"], variables["IC_AI_API_KEY"]) == ("anthropic", KEY)

@@ -243,3 +243,17 @@ async def test_a_masked_value_reaches_only_our_own_tools_and_never_the_model(is_
     _, chat = await investigated(lambda sent: ToolUse(name="find", input={"who": "[EMAIL_1]"}), tools=tools)
     assert calls == [received]
     assert "anna@" not in json.dumps([request.messages for request in chat.requests])
+
+
+@pytest.mark.parametrize(
+    ("script", "reason"),
+    [
+        (inventing, "quotations or numbers that are not in the data"),
+        (looping, "had not answered after"),
+        (lambda sent: answer("cause"), "its evidence does not support it"),
+        (lambda sent: "It is DNS.", "no answer in the required format"),
+    ],
+)
+async def test_an_investigation_without_an_answer_says_what_the_model_did(script, reason):
+    done, _ = await investigated(script)
+    assert reason in done.ended

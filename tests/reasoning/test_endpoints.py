@@ -178,6 +178,18 @@ async def test_a_model_that_ignores_its_tools_is_asked_for_json_and_both_calls_a
 
 
 @pytest.mark.parametrize(
+    ("plain", "has_tools"),
+    [({1}, [True, False, True, True]), ({2}, [True, True, True]), ({1, 3}, [True, False, True, False, False])],
+)
+async def test_json_outlasts_a_conversation_only_if_tools_are_ignored_in_the_next_one_too(database, plain, has_tools):
+    with model_server(lambda sent: "It is DNS." if len(server.requests) in plain else VERDICT) as server:
+        services = services_of(server, database)
+        for question in ("Why?", "Where?", "When?"):
+            await turn(services, messages=[{"role": "user", "content": [{"text": question}]}])
+    assert ["tools" in each.body for each in server.requests] == has_tools
+
+
+@pytest.mark.parametrize(
     ("said", "read"),
     [
         (
@@ -342,3 +354,10 @@ async def test_an_endpoint_whose_test_fails_no_longer_counts_as_answering():
         assert provider.has_answered
     assert (await check_endpoint(provider)).state == "down"
     assert not provider.has_answered
+
+
+async def test_an_investigation_that_the_budget_stops_says_so_first(database):
+    with model_server(citing("spindle wedged")) as server:
+        investigator = services_of(server, database, ai_budget_day_tokens=100).investigator
+        done = await investigator.investigate(ASKED, OVERVIEW, TELEMETRY_TOOLS)
+    assert done.ended.startswith("The remaining budget is too small for the next call to the model. ")

@@ -11,7 +11,7 @@ from incident_commander.reasoning.endpoints.failures import Refused, explained
 @pytest.mark.parametrize(
     ("status", "message", "remedy"),
     [
-        (401, "invalid x-api-key", "Check the key in Setup."),
+        (401, "invalid x-api-key", "Check the key (on the Setup page, or `init --model-key`)."),
         (400, "Your credit balance is too low to access the Anthropic API.", "Add credit"),
         (429, "You exceeded your current quota, please check your plan and billing details.", "Add credit"),
         (429, "You exceeded your current quota. RESOURCE_EXHAUSTED", "Wait a minute"),
@@ -26,7 +26,7 @@ from incident_commander.reasoning.endpoints.failures import Refused, explained
         (403, "Country, region, or territory not supported", "does not serve the country"),
         (403, "Request not allowed", "does not serve the country"),
         (403, "Access denied due to Virtual Network/Firewall rules.", "network rules"),
-        (404, "model: qwen3", "Check the model in Setup."),
+        (404, "model: qwen3", "Check the model (on the Setup page, or `init --model`)."),
         (404, "model 'qwen3' not found", "`ollama pull qwen3`"),
         (500, "model requires more system memory (34 GiB) than is available", "Choose a smaller model"),
         (503, "Loading model", "still loading"),
@@ -53,3 +53,8 @@ def test_an_endpoints_refusal(status, message, remedy):
 def test_a_refusal_by_bedrock(code, message, remedy):
     error = ClientError({"Error": {"Code": code, "Message": message}}, "Converse")
     assert remedy in str(translate(error, "bedrock-runtime", "Converse"))
+
+
+def test_a_quoted_refusal_ends_with_one_full_stop():
+    failure = explained(Refused(402, "Please purchase credits."), Endpoint("openai", "http://gpu/v1", "qwen3"))
+    assert str(failure).endswith('It said: "Please purchase credits".')

@@ -214,7 +214,7 @@ async def test_an_open_incident_is_investigated_by_each_model_that_is_connected_
             model.script = citing(WEDGED)
             await connect()
             refused, answered = (await investigated(serving, incident, 2)).model_investigations
-    assert "Set the key in Setup." in refused.ended
+    assert "Set the key (on the Setup page, or `init --model-key`)." in refused.ended
     assert [each.service for each in answered.suggestions] == ["orders"]
 
 

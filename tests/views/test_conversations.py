@@ -145,7 +145,7 @@ def refusing(sent):
 
 @pytest.mark.parametrize(
     ("script", "reason"),
-    [(refusing, "No model answered"), (lambda sent: statements(), "found nothing"), (lambda sent: "Reboot!", "no ")],
+    [(refusing, "to the model failed"), (lambda sent: statements(), "found nothing"), (lambda sent: "Reboot!", "no ")],
 )
 async def test_if_the_model_fails_the_stored_answer_is_given_with_the_reason(ask, model, script, reason):
     model.script = script

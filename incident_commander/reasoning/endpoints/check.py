@@ -49,7 +49,7 @@ async def check_endpoint(provider: EndpointProvider) -> HealthRow:
     if size.tokens < LEAST_TOKENS:
         small = f"{who} has a context of {size.tokens:,} tokens, but an investigation needs {LEAST_TOKENS:,}."
         return HealthRow(name=NAME, state="down", detail=f"{small} {_MORE_CONTEXT}")
-    mode = "tool calling" if provider.dialect.has_tools else "JSON output"
+    mode = "tool calling" if provider.calls_tools else "JSON output"
     detail = f"{who} answered in {seconds:.1f} s, with {mode}. {_context(size)} {_price(reply)}"
     return HealthRow(name=NAME, state="ok", detail=detail)
 

@@ -51,7 +51,8 @@ class Endpoint:
     def setting(self, part: Literal["URL", "model", "key"]) -> str:
         """Return the words with which a remedy names the place where a part of the endpoint is set."""
         variables = {"URL": "IC_AI_BASE_URL", "model": "IC_AI_MODEL", "key": "IC_AI_API_KEY"}
-        return f"the {part} in Setup" if self.is_saved else variables[part]
+        options = {"URL": "--model-url", "model": "--model", "key": "--model-key"}
+        return f"the {part} (on the Setup page, or `init {options[part]}`)" if self.is_saved else variables[part]
 
     @property
     def service(self) -> EndpointService:

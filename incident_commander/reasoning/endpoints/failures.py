@@ -88,8 +88,8 @@ def explained(refused: Refused, endpoint: Endpoint) -> CallFailed:
         what = "rejected the API key. Check" if endpoint.key else "needs an API key. Set"
         return CallFailed(f"The server {what} {endpoint.setting('key')}.")
     problem, is_down = _problem(refused, endpoint)
-    said = "" if refused.message.lstrip().startswith("<") else quoted(refused.message, endpoint)
-    return CallFailed(f'{problem} It said: "{said}"' if said else problem, is_down=is_down)
+    said = "" if refused.message.lstrip().startswith("<") else quoted(refused.message, endpoint).rstrip(".")
+    return CallFailed(f'{problem} It said: "{said}".' if said else problem, is_down=is_down)
 
 
 def _problem(refused: Refused, endpoint: Endpoint) -> tuple[str, bool]:

@@ -2,14 +2,14 @@
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from decimal import Decimal
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ...domain.base import utc_now
 from ...domain.usage import UNPRICED, Cost
-from ..chat import CUT_REASONS, ToolUse, Turn, TurnRequest, estimated_tokens
+from ..chat import CUT_REASONS, ToolUse, Turn, TurnRequest, digest, estimated_tokens
 from ..costs.funds import TokenPrice
 from ..costs.prices import Prices
 from ..models import ModelTask
@@ -26,6 +26,11 @@ if TYPE_CHECKING:
     from .streams import Streamed
 
 _FILTERED_REASONS = ("content_filtered", "refusal")
+MAX_TOOL_TRIALS = 2
+"""The number of conversations in a row in which a model may ignore its tools before it is always asked for JSON.
+
+One answer in plain text can be a slip, but each trial with a model that cannot call tools wastes a call.
+"""
 
 
 class EndpointProvider:
@@ -41,6 +46,12 @@ class EndpointProvider:
         self.has_answered = False
         self._prices = prices
         self._has_called_tool = self._was_cut = False
+        self._json_conversations: set[str] = set()
+
+    @property
+    def calls_tools(self) -> bool:
+        """Whether the server supports tool calls, and the model has not ignored its tools since it last called one."""
+        return self.dialect.has_tools and not self._json_conversations
 
     def load(self) -> Callable[[Endpoint, Dialect, TurnRequest], Awaitable["Streamed"]]:
         """Return the function that sends a request. The first call blocks for seconds, so make it in a thread."""
@@ -67,10 +78,17 @@ class EndpointProvider:
 
     def _candidates(self, request: TurnRequest, ends: float) -> Iterator[Candidate[Turn]]:
         """Yield a call, and then a call that asks for JSON text if the model's first answer ignored the tools."""
-        is_trial = self.endpoint.tool_calling == "auto" and self.dialect.has_tools and not self._has_called_tool
+        may_switch = self.endpoint.tool_calling == "auto" and self._dialect_for(request).has_tools
+        is_trial = may_switch and not self._has_called_tool
         yield self._candidate(request, ends, is_trial)
-        if is_trial and not self.dialect.has_tools:
+        if is_trial and not self._dialect_for(request).has_tools:
             yield self._candidate(request, ends, False)
+
+    def _dialect_for(self, request: TurnRequest) -> Dialect:
+        """Return the server's dialect, without tools if the model has ignored them in this conversation or often."""
+        ignored_in = self._json_conversations
+        needs_json = _conversation(request) in ignored_in or len(ignored_in) >= MAX_TOOL_TRIALS
+        return replace(self.dialect, has_tools=False) if needs_json else self.dialect
 
     def _candidate(self, request: TurnRequest, ends: float, is_trial: bool) -> Candidate[Turn]:
         endpoint = self.endpoint
@@ -80,9 +98,9 @@ class EndpointProvider:
         tried: list[Dialect] = []
 
         async def call() -> Reply[Turn]:
-            tried[:] = [self.dialect]
+            tried[:] = [self._dialect_for(request)]
             streamed = await self._send(request, tried)
-            ignored_tools = self._learn(tried[-1], streamed)
+            ignored_tools = self._learn(tried, request, streamed)
             return Reply(
                 read=lambda: _turn(streamed, request, must_call=is_trial and ignored_tools),
                 cost=self._charged(streamed, request),
@@ -116,12 +134,13 @@ class EndpointProvider:
                     failure.as_brief()
                 raise
 
-    def _learn(self, dialect: Dialect, streamed: "Streamed") -> bool:
+    def _learn(self, tried: Sequence[Dialect], request: TurnRequest, streamed: "Streamed") -> bool:
         """Remember the dialect that worked, and return whether the model ignored its tools.
 
-        If the model ignored them, later requests ask for tool calls as JSON text. A turn that was cut off shows this
-        only if the one before it was cut off too, because the model may have been about to call a tool.
+        If the model ignored them, the rest of the conversation asks for tool calls as JSON text. A turn that was cut
+        off shows this only if the one before it was cut off too, because the model may have been about to call a tool.
         """
+        dialect = tried[-1]
         self.has_answered = True
         self._has_called_tool |= bool(streamed.calls)
         is_cut = streamed.stop_reason in CUT_REASONS
@@ -131,7 +150,12 @@ class EndpointProvider:
         wrote_text = not streamed.calls and (is_complete or is_rambling) and bool(without_thinking(streamed.text))
         may_write = self._has_called_tool and not dialect.has_tool_choice
         ignored_tools = self.endpoint.tool_calling == "auto" and dialect.has_tools and wrote_text and not may_write
-        self.dialect = replace(dialect, has_tools=dialect.has_tools and not ignored_tools, has_thinking=True)
+        refused_tools = tried[0].has_tools and not dialect.has_tools
+        self.dialect = replace(dialect, has_tools=self.dialect.has_tools and not refused_tools, has_thinking=True)
+        if ignored_tools:
+            self._json_conversations.add(_conversation(request))
+        elif streamed.calls and dialect.has_tools:
+            self._json_conversations.clear()
         return ignored_tools
 
     async def _adapted(self, dialect: Dialect, refused: Refused, request: TurnRequest) -> Dialect:
@@ -167,6 +191,12 @@ class EndpointProvider:
             return Cost(usd=usd, price="assumed", basis="IC_AI_PRICE_INPUT_USD and IC_AI_PRICE_OUTPUT_USD")
         # A model's name says nothing about its price on a server that the price list does not know.
         return self._prices.of_tokens(endpoint.model, input_tokens, output_tokens, utc_now(), endpoint.url, cached)
+
+
+def _conversation(request: TurnRequest) -> str:
+    """Return a key that is the same for all turns of one conversation."""
+    opening: Any = request.messages[0]
+    return digest(request.system, opening["content"][0])
 
 
 def _turn(streamed: "Streamed", request: TurnRequest, *, must_call: bool) -> Turn:

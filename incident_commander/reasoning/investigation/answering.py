@@ -16,7 +16,7 @@ from ..chat import Chat
 from ..masking import Masks
 from ..ports import Guard
 from .citations import LONGEST_LINE, Section, Shown, printable
-from .conversation import Allowance, Participants, Question, Rejected, ask
+from .conversation import Allowance, Participants, Question, Rejected, ask, why_unanswered
 from .tools import Tool
 
 MOST_STATEMENTS, MOST_FACTS, MOST_EARLIER = 8, 100, 4
@@ -62,7 +62,7 @@ class _Answering:
         self._asked, self._inquiry, self._show = asked, inquiry, show
         self._masks = Masks()
         self._reply = ModelReply()
-        self._failure = ""
+        self._steps: list[Step] = []
         self._arrived: list[_StatementForm] = []
         self._checked: list[Statement] = []
         self._has_checked = asyncio.Event()
@@ -95,7 +95,7 @@ class _Answering:
         elif accepted == []:
             notes.append("The model found nothing in the evidence that answers this question.")
         elif accepted is None:
-            notes.append(allowance.spent or self._failure or "The model gave no answer that could be used.")
+            notes.append(allowance.spent or why_unanswered(self._steps))
         dropped = self._dropped - {each.text for each in accepted or []}
         return self._reply.updated({"statements": statements, "dropped": len(dropped), "notes": tuple(notes)})
 
@@ -133,8 +133,7 @@ class _Answering:
             if each.service is not None and not each.error:
                 label = " (loopback)" if each.provenance.source == "loopback" else ""
                 self._reply = self._reply.updated({"model": each.model + label})
-        if step.kind == "call" and step.text:
-            self._failure = f"The model gave no usable answer: {step.text.rstrip('.')}."
+        self._steps.append(step)
 
     def _hear(self, partial_json: str, shown: Shown) -> None:
         if (arrived := _complete_statements(partial_json)) != self._arrived:

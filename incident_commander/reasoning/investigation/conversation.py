@@ -15,6 +15,7 @@ from pydantic import BaseModel, JsonValue, ValidationError
 from ...domain.base import JsonObject
 from ...domain.model_investigation import Step
 from ...domain.reasoning import Answered, Asked
+from ...domain.texts.wording import as_sentence, paragraph
 from ..chat import ANSWER, TOO_LITTLE_ROOM, Chat, Turn, TurnRequest
 from ..converse import inlined, with_texts
 from ..costs.budget import is_too_large
@@ -126,6 +127,19 @@ async def _ask(participants: Participants, question: Question[A, T], *, is_short
         return None
     participants.allowance.spent = ""
     return await _ask(participants, question, is_short=is_short or is_too_expensive)
+
+
+def why_unanswered(steps: Sequence[Step]) -> str:
+    """Say why a conversation that reached no limit has no answer. The sentence has none of the model's text."""
+    calls = [each for each in steps if each.kind == "call"]
+    rejected = [each for each in steps if each.kind == "rejected"]
+    if calls and calls[-1].text:
+        return as_sentence(calls[-1].text)
+    if not rejected:
+        return "The model gave no answer in the required format."
+    if rejected[-1].invented:
+        return "The model's answer was rejected, because it has quotations or numbers that are not in the data."
+    return "The model's answer was rejected, because it is incomplete or its evidence does not support it."
 
 
 def load_strands() -> Callable[[Turns, str], Awaitable[None]]:
@@ -254,9 +268,15 @@ class _Conversation(Generic[A, T]):
         title = "The model gave no usable answer" if failure else "The model was called"
         await self._with.note(Step(kind="call", title=title, text=failure, usage=answered.used))
         if answered.value == Turn() and not replies and not self._with.allowance.spent:
-            self._with.allowance.spent = f"No model answered: {failure.rstrip('.')}."
+            self._with.allowance.spent = paragraph(self._why_stopped(failure), as_sentence(failure))
             can_be_shortened = self._turns == 1 and self._message_bytes > _SHORT_DATA_BYTES
             self.is_too_expensive = can_be_shortened and is_too_large(failure)
+
+    def _why_stopped(self, failure: str) -> str:
+        """Return the sentence that introduces the reason why a request got no reply."""
+        if is_too_large(failure):
+            return "The remaining budget is too small for the next call to the model."
+        return "The model could not continue." if self._turns > 1 else "The request to the model failed."
 
     def _failure(self, answered: Answered[Turn]) -> str:
         """Return why a turn cannot be used, or an empty string if it can."""

@@ -16,7 +16,7 @@ from ...domain.usage import Usage
 from ..chat import Chat
 from .citations import Section
 from .conclusion import conclude
-from .conversation import Allowance, Participants
+from .conversation import Allowance, Participants, why_unanswered
 from .fix_choice import ListFixes, with_fix
 from .overview import Overview
 from .team_knowledge import TeamKnowledge
@@ -25,7 +25,6 @@ from .transcript import AnsweredQuestion
 
 MOST_TOKENS, MOST_SECONDS = 300_000, 300.0
 """The default limits of one investigation. Each turn sends the whole conversation, and all of it counts again."""
-_NO_ANSWER = "The model gave no answer that could be used."
 
 log = logging.getLogger(__name__)
 
@@ -96,7 +95,7 @@ class Investigator:
                 answer = await conclude(participants, replace(overview, sections=sections))
                 if answer is not None:
                     await note(Step(kind="answer", title=conclusion_text(*answer)))
-                ended = "The model reached a conclusion." if answer else allowance.spent or _NO_ANSWER
+                ended = "The model reached a conclusion." if answer else allowance.spent or why_unanswered(steps)
         except Exception as error:
             log.exception("incident=<%s> | the investigation by a model failed", asked.incident_id)
             ended = f"The investigation failed with {type(error).__name__}. See the server's log."

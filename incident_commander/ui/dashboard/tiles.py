@@ -48,7 +48,7 @@ def _tile(tile: Tile) -> rx.Component:
         ),
         rx.el.p(tile.note, class_name="tile-note"),
         rx.el.dl(rx.foreach(tile.lines, lambda line: fact(line.name, line.value))),
-        rx.cond(tile.source == "Local", rx.el.a("Connect AWS", icon("arrow-right"), href="/ops/setup#ai")),
+        rx.cond(tile.source == "Local", rx.el.a("Connect a model", icon("arrow-right"), href="/ops/setup#ai")),
         class_name="panel tile",
         data_tile=tile.name,
         key=tile.name,

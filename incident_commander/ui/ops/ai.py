@@ -22,7 +22,7 @@ def ai() -> rx.Component:
         aside=rx.el.span(
             rx.el.span(LiveState.ai.summary, class_name="muted"),
             rx.el.a("Model record", href=MODEL_RECORD_HREF, class_name="quiet-button"),
-            rx.el.a("Connect AWS", href="/ops/setup#ai", class_name="secondary"),
+            rx.el.a("Connect a model", href="/ops/setup#ai", class_name="secondary"),
             class_name="buttons",
         ),
     )
@@ -59,7 +59,7 @@ def _per_world(text_of: Callable[[AiWorldView], str]) -> rx.Component:
 
 
 def _part(title: str, name: str, content: rx.Component, how: str) -> rx.Component:
-    off = rx.el.p(how, " ", rx.el.a("Connect AWS", href="/ops/setup#ai"), class_name="ai-how")
+    off = rx.el.p(how, " ", rx.el.a("Open Setup", href="/ops/setup#ai"), class_name="ai-how")
     body = rx.el.div(rx.cond(how != "", off), content, class_name="ai-part", data_part=name)
     return panel(title, body, name=f"ai-{name}")
 

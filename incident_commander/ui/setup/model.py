@@ -34,7 +34,7 @@ def model() -> rx.Component:
     )
     return step(
         "ai",
-        "A language model investigates each serious incident, explains it, proposes a fix and answers your questions.",
+        "A language model investigates every real incident, explains it, proposes a fix and answers your questions.",
         rx.cond(_VIEW.is_connected, _connected(), _unconnected()),
         rx.cond(IS_ADMIN & (_VIEW.is_connected | _VIEW.is_saved), buttons),
         muted(terms.WHAT_THE_TEST_DOES),

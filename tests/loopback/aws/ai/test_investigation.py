@@ -96,7 +96,7 @@ async def test_it_says_why_no_model_answered(minds: Minds, once: Aws, database: 
     minds.front.trouble(CALL, trouble, times=1000)
     done = await investigated(thinking(once, database), minds)
     assert (done.suggestions, done.model) == ((), "")
-    assert done.ended.startswith("No model answered: Strands (eu.anthropic.claude-sonnet-4-6): ")
+    assert done.ended.startswith("The request to the model failed. Strands (eu.anthropic.claude-sonnet-4-6): ")
 
 
 @pytest.mark.parametrize("trouble", ["throttle", "fail", "drop_before", "cut"])
