@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from ..domain.base import ServiceName
+from ..domain.discovery.mentions import call_targets
 from ..domain.telemetry import MetricSeries, Observations, Span
 
 Name = TypeVar("Name", bound=str)
@@ -13,10 +14,15 @@ Name = TypeVar("Name", bound=str)
 
 @dataclass(frozen=True, slots=True)
 class CallGraph:
-    """The direct calls between services. The graph may contain cycles and disconnected parts."""
+    """The direct calls between services. The graph may contain cycles and disconnected parts.
+
+    Attributes:
+        guessed: The (caller, callee) pairs that follow only from a mention in a log. They are leads, not known calls.
+    """
 
     callees: dict[ServiceName, frozenset[ServiceName]]
     callers: dict[ServiceName, frozenset[ServiceName]]
+    guessed: frozenset[tuple[ServiceName, ServiceName]] = frozenset()
 
     def dependents(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """Return all services that depend on `service` directly or indirectly, nearest first."""
@@ -25,6 +31,15 @@ class CallGraph:
     def dependencies(self, service: ServiceName) -> tuple[ServiceName, ...]:
         """Return all direct and indirect dependencies of `service`, nearest first."""
         return reached_from(service, self.callees)
+
+    def is_only_guessed(self, services: Iterable[ServiceName], dependency: ServiceName) -> bool:
+        """Return whether calls lead from any of `services` to a dependency, but every such path has a guessed call."""
+        shown = {
+            caller: frozenset(each for each in callees if (caller, each) not in self.guessed)
+            for caller, callees in self.callees.items()
+        }
+        callers = [name for name in services if dependency in (name, *self.dependencies(name))]
+        return bool(callers) and not any(dependency in (name, *reached_from(name, shown)) for name in callers)
 
     def callee_in(self, series: MetricSeries) -> ServiceName | None:
         """Return the dependency that a client-side metric measures, if its name or labels identify it unambiguously."""
@@ -42,8 +57,11 @@ def call_graph(observations: Observations) -> CallGraph:
     """
     ruled_out = set(observations.topology.not_calls)
     edges = set(observations.topology.calls) | (set(span_edges(observations.traces)) - ruled_out)
+    guessed: set[tuple[ServiceName, ServiceName]] = set()
     if not observations.topology.calls:
-        edges |= set(_log_edges(observations)) - ruled_out
+        logged = _log_edges(observations)
+        guessed = {edge for edge, is_shown in logged.items() if not is_shown} - edges
+        edges |= logged.keys() - ruled_out
         edges = {(caller, callee) for caller, callee in edges if (callee, caller) not in edges or caller < callee}
     callees: dict[ServiceName, set[ServiceName]] = {}
     callers: dict[ServiceName, set[ServiceName]] = {}
@@ -54,6 +72,7 @@ def call_graph(observations: Observations) -> CallGraph:
     return CallGraph(
         {service: frozenset(others) for service, others in callees.items()},
         {service: frozenset(others) for service, others in callers.items()},
+        frozenset(guessed & edges),
     )
 
 
@@ -86,9 +105,15 @@ def reached_from(start: Name, neighbours: Mapping[Name, frozenset[Name]]) -> tup
     return tuple(order)
 
 
-def _log_edges(observations: Observations) -> Iterable[tuple[ServiceName, ServiceName]]:
-    """Yield (caller, callee) for every other service that a service mentions in a warning or an error."""
+def _log_edges(observations: Observations) -> dict[tuple[ServiceName, ServiceName], bool]:
+    """Return (caller, callee) for every other service that a service mentions in a warning or an error.
+
+    The value says whether any of those lines names the callee as the target of a call.
+    """
     names = {series.service for series in observations.metrics} | {log.service for log in observations.logs}
-    for record in observations.logs:
-        if record.level in ("WARN", "ERROR", "FATAL"):
-            yield from ((record.service, name) for name in mentioned(record.message, names) if name != record.service)
+    errors = {(log.service, log.message) for log in observations.logs if log.level in ("WARN", "ERROR", "FATAL")}
+    edges: dict[tuple[ServiceName, ServiceName], bool] = {}
+    for caller, message in errors:
+        for callee in set(mentioned(message, names)) - {caller}:
+            edges[caller, callee] = edges.get((caller, callee)) or callee.lower() in call_targets(message)
+    return edges

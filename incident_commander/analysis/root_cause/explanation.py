@@ -36,7 +36,7 @@ def explain(ranking: Ranking, confidence: Confidence, context: CauseContext) -> 
         headline=statement.headline,
         hypotheses=with_database_findings(hypotheses, reading.telemetry, reading.alerting),
         location=_location(ranking, confidence),
-        has_path=ranking.link == "known",
+        has_path=ranking.link == "known" and not _rests_on_mention(ranking, reading),
         first_failing=None if confidence.false_alarm else ranking.first_failing,
         blast_radius=ranking.blast_radius,
         gaps=confidence.gaps,
@@ -85,3 +85,8 @@ def _unsuspected_defects(reading: IncidentReading, ranking: Ranking) -> tuple[De
         each.defect for each in ranking.hypotheses if each.rank == 1 or each.probability >= MIN_LEAD_PROBABILITY
     ]
     return tuple(each.stored for each in reading.defects if each.stored not in suspected)[:_MAX_SIDE_NOTES]
+
+
+def _rests_on_mention(ranking: Ranking, reading: IncidentReading) -> bool:
+    """Return whether only a name in a log leads from the alerts to the top hypothesis."""
+    return ranking.first_failing is not None and reading.graph.is_only_guessed(reading.alerted, ranking.first_failing)

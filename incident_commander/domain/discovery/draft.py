@@ -48,6 +48,7 @@ class Draft:
         self._first = topology
         self.services = {each.name: each for each in topology.services}
         self.calls = dict.fromkeys(topology.calls)
+        self.with_known_calls = topology.services_with_known_calls()
         self.machines = {each.name: each for each in topology.machines}
         self._names = topology.main_names()
         self._inferred = list(topology.inferred)

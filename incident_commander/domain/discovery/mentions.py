@@ -1,4 +1,7 @@
-"""Finds the services that a message names by their address, software, protocol or name."""
+"""Finds the services that a message shows a call to, by their address, software, protocol or name.
+
+Anybody who can get text into a log can mention a service, so a name counts only where it is the target of a call.
+"""
 
 import re
 from collections.abc import Iterator
@@ -20,6 +23,25 @@ _OF_REQUEST = re.compile(
 """Matches file paths, and the parts of a line that describe the incoming request rather than a dependency."""
 _AFFIXES = re.compile(r"\b(?:py|aio|async|tx|io|lib)(?=[a-z]{2,})|(?<=[a-z]{4})(?:server|client|api)\b")
 """Matches what libraries add to the name of a program, as in `pymysql` and `etcdserver`."""
+_NAME = re.compile(r"[\w-]{3,}")
+_LONE_WORD = re.compile(r"(?<![\w-])(?<!\w\.)[\w-]++(?!\.\w|::)")
+"""Matches a word that is not part of an identifier such as `redis.exceptions` or `Memcached::get`."""
+_BEFORE_TARGET = (
+    r"(?:connect|request|call|rpc|quer|respon|repl[yi]|read|writ|send|wait)\w* (?:[\w()-]+ ){0,3}?(?:to|from|at|for)"
+    r"|call(?:ing)?|connect(?:ing)?|reach(?:ing)?|resolv(?:e|ing)|lookup|dial|host|upstream"
+)
+_AFTER_TARGET = (
+    r"timed out|timeout|deadline|refused|unreachable|unavailable|returned|answered|responded|not respond|not connect"
+    r"|not be re(?:solv|ach)ed|connection|no such host|name or service not known"
+)
+_TARGETS = (
+    re.compile(rf"\b(?:{_BEFORE_TARGET})(?: the| host| service| server| upstream| at)*\W{{1,3}}(?=([\w-]+))"),
+    re.compile(rf"(?<![\w-])([\w-]++)['\"]?:? (?:(?:is|was|did|could|call|request) )?(?:{_AFTER_TARGET})"),
+    re.compile(r"(?<![\w.-])([\w-]++)(?::\d{2}|(?:\.[\w-]+){2})"),
+)
+"""Match the target of a call, as in `could not connect to feed`, `feed timed out` and `feed.prod.svc`."""
+_NOT_REACHED = re.compile(r"connect|refus|timed? ?out|deadline|unreachable|unavailable|no route|resol|lookup", re.I)
+"""Matches a message about a connection that failed."""
 
 
 def dependencies_in(draft: Draft, caller: ServiceName, message: str, *, add: bool) -> Iterator[tuple[ServiceName, str]]:
@@ -28,26 +50,47 @@ def dependencies_in(draft: Draft, caller: ServiceName, message: str, *, add: boo
     A reason quotes only the name, because a message may hold secrets.
 
     Args:
-        add: Whether an unknown server on the default port of well-known software is added to the draft.
+        add: Whether the message is searched for new calls. If so, an unknown server on the default port of well-known
+            software is added to the draft. If not, the name of an existing dependency counts anywhere in the message.
     """
-    for callee, reason in _named(draft, caller, _OF_REQUEST.sub(" ", message), add):
-        if callee and callee != caller and _may_call(draft, caller, callee):
+    text = _OF_REQUEST.sub(" ", message)
+    # Only a failed connection is enough to contradict a complete list of calls.
+    may_be_new = caller not in draft.with_known_calls or _NOT_REACHED.search(text) is not None
+    for callee, reason in _named(draft, caller, text, add):
+        if not callee or callee == caller:
+            continue
+        if (may_be_new or draft.depends_on(caller, callee)) and _may_call(draft, caller, callee):
             yield callee, reason
+
+
+def call_targets(message: str) -> set[str]:
+    """Return the words that a message uses as a host name or as the target of a call, in lower case."""
+    return {word for pattern in _TARGETS for word in pattern.findall(message.lower())}
 
 
 def _named(draft: Draft, caller: ServiceName, message: str, add: bool) -> Iterator[tuple[ServiceName | None, str]]:
     for address in (*_ADDRESS.findall(message), *(":".join(each) for each in _PORT.findall(message))):
         reason = f"An error in its log names the address {address}."
         yield draft.service_at(address, reason if add else ""), reason
+    ignored = _merely_mentioned(draft, caller, message, add)
+    message = _LONE_WORD.sub(lambda word: "" if word[0] in ignored else word[0], message)
     for key in programs_in(_AFFIXES.sub("", message)):
         yield draft.server_for(key, caller), f"An error in its log names {key}."
     for protocol, word in protocols_in(message):
         if protocol not in program(draft.services[caller].program).offers:
             yield draft.offering(protocol, caller), f'An error in its log contains "{word}".'
-    for word in re.findall(r"[\w-]{3,}", message):
+    for word in _NAME.findall(message):
         # A logger or a database user is often named after the application, so such a word is no dependency.
-        if (name := draft.named(word)) and not caller.startswith(word):
+        if (name := draft.named(word)) and word not in ignored and not caller.startswith(word):
             yield name, f"An error in its log names {name}."
+
+
+def _merely_mentioned(draft: Draft, caller: ServiceName, message: str, add: bool) -> set[str]:
+    """Return the names of services that are only words in a message. See `dependencies_in` for `add`."""
+    names = {word: name for word in _NAME.findall(message) if (name := draft.named(word))}
+    targets = call_targets(message) if names else set()
+    mentions = (word for word in names if word.lower() not in targets)
+    return {word for word in mentions if add or not draft.depends_on(caller, names[word])}
 
 
 def _may_call(draft: Draft, caller: ServiceName, callee: ServiceName) -> bool:

@@ -146,6 +146,7 @@ def _components(
     topology, collected = reading.telemetry.topology, _collected(reading)
     listed = {each.name: each for each in topology.services}
     assumed = {(each.service, each.value) for each in topology.inferred if each.about == "call" and each.is_assumed}
+    assumed |= reading.graph.guessed
     for name in sorted(names, key=lambda name: ([name not in each for each in states.values()], name)):
         known = listed.get(name)
         about = [known.program or known.kind, *(f"on {each}" for each in known.runs_on[:2])] if known else []
