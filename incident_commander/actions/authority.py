@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 from ..domain.incident import Incident
 from ..domain.model_opinion import ModelOpinion
 from ..domain.plan import TRUST_LEVELS, Action, ApprovalAnswer, Authorisation, Plan, TrustLevel
+from ..domain.plan import TRUST_RULE as TRUST_RULE
 from ..domain.policy import PastAction
 from ..domain.telemetry import ServiceKind
 from ..domain.texts.model_texts import disagreement_text
@@ -14,9 +15,6 @@ from .catalogue import ActionSpec, Catalogue
 from .policy import strictest_of
 from .rules import HOUR, free_at, within
 from .trust import DEFAULT_LEVEL, TrustState, decision_at, highest_level
-
-TRUST_RULE = "trust"
-"""The rule name that is reported when the trust level determines the decision."""
 
 RATES_RULE = "catalogue"
 """The rule name that is reported when the catalogue's rate limits determine the decision."""

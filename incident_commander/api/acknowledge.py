@@ -25,7 +25,7 @@ from ..response.assignment import take
 from ..response.manual import NotPossible
 from ..response.people.permission import Permission
 from ..store import UnknownIncident
-from ..views.card.approval import approval_refusal
+from ..views.card.approval import KILL_SWITCH_IS_ON, approval_refusal
 from ..views.card.choices import Choice, offer_for
 from ..views.card.content import summary_of
 from ..views.card.html import approval_page, card_page, card_policy, refusal_page
@@ -133,7 +133,7 @@ def _share(paging: PagingPlan, responder: Responder, *, all_teams: bool) -> Shar
 async def _to_approve(
     services: ApiServices, accounts: Accounts, incident: Incident, reader: Operator, person: str
 ) -> tuple[tuple[ApprovalRow, ...], str]:
-    """Return the options of the open approval request that the reader may answer, or else what to tell them about it.
+    """Return the options of the open approval request that the reader may answer, and what keeps them from approving.
 
     The approval's own route checks again.
     """
@@ -144,7 +144,8 @@ async def _to_approve(
     may_read = _may_read(reader, incident)
     permitted = {each.plan for each in asked.options if may_approve(reader, each.target, each.approvers)}
     if may_read and permitted:
-        return tuple(row for row in approval_rows(asked) if row.plan in permitted), ""
+        warning = KILL_SWITCH_IS_ON if (await services.operations.trust.kill_switch()).on else ""
+        return tuple(row for row in approval_rows(asked) if row.plan in permitted), warning
     people = services.routing.file.people if services.routing.file else {}
     account = people[person].account if person in people else ""
     return (), await approval_refusal(accounts, asked, reader, account, may_read=may_read)

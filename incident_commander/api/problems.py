@@ -25,7 +25,7 @@ from ..domain.ports import UnknownPracticeRun
 from ..ingest import BadAlert, CannotRegroup, Overloaded, SnsUnavailable, TooManyAlerts, Unverified, shown
 from ..ingest.bad_alert import WrongContentType
 from ..paging.trial import TooManyTests
-from ..response.approvals import NotAwaiting, NotPermitted
+from ..response.approvals import CannotRunNow, NotAwaiting, NotPermitted
 from ..response.manual import NotPossible
 from ..response.memory import NotRemembered
 from ..response.people.permission import RUNS_SECONDS, TooManyRuns
@@ -100,6 +100,7 @@ _REFUSALS: dict[type[Exception], _Refusal] = {
     BadPassword: _Refusal(422, "password", "a few unrelated words make a good password"),
     BadAccount: _Refusal(422, "body", "correct it and send the request again"),
     NotAwaiting: _Refusal(409, "plan", "GET /api/approvals lists the open approval requests"),
+    CannotRunNow: _Refusal(409, "plan", "the request stays open, so approve it again when the action may run"),
     NotPermitted: _Refusal(403, "operator", "ask one of the people named in the policy to answer"),
     OutOfBounds: _Refusal(422, "arguments", "GET /api/approvals lists the arguments with their bounds"),
     BeyondTrust: _Refusal(422, "level", "GET /api/trust lists the highest level of each class"),

@@ -9,7 +9,7 @@ from datetime import datetime
 
 from .base import Digest
 from .event import Event, EventKind
-from .plan import ApprovalRequest, Plan, Proposal, is_same_fix
+from .plan import ApprovalAnswer, ApprovalRequest, Plan, Proposal, is_same_fix, is_same_step
 from .record import IncidentRecord
 
 OPTION_EVENTS: tuple[EventKind, ...] = (
@@ -67,6 +67,22 @@ def shown_options(record: IncidentRecord) -> tuple[Option, ...]:
     options = open_options(record)
     is_one_fix = len(options) > 1 and is_same_fix(options[0].plan.action, options[1].plan.action)
     return tuple(each for each in options if each.proposal is None or not is_one_fix)
+
+
+def is_about(record: IncidentRecord, answer: ApprovalAnswer, plan: Plan) -> bool:
+    """Return whether an answer was about the same action, target and setting as the plan, whatever the values.
+
+    An answer to a model's proposal is only about that fix, so a wrong proposal cannot rule out the right rollback.
+    """
+    asked = record.plan(answer.plan) if answer.plan else None
+    is_same = is_same_step if answer.proposal is None else is_same_fix
+    return asked is not None and is_same(asked.action, plan.action)
+
+
+def joined_proposal(record: IncidentRecord, plan: Plan) -> Digest | None:
+    """Return the digest of the model's open proposal if it has the same fix as a plan of the agents, or else None."""
+    option = model_option(record)
+    return option.plan.digest if option and is_same_fix(option.plan.action, plan.action) else None
 
 
 def _is_about_proposal(event: Event) -> bool:

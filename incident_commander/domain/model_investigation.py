@@ -112,6 +112,7 @@ class ModelFix(Value):
         evidence: The cited metrics, object states or changes that show the fault in the action's target.
         withheld: Why the action is not proposed, in our own words. It is empty if the action is proposed.
         opinions: What each agent thinks of the plan. It is empty if the plan is withheld, and in a practice incident.
+        dependents: The services that depend on the action's target, nearest first. It is None if `opinions` is empty.
     """
 
     plan: Plan
@@ -119,6 +120,7 @@ class ModelFix(Value):
     evidence: tuple[Citation, ...] = ()
     withheld: str = ""
     opinions: tuple[AgentOpinion, ...] = Field(default=(), exclude_if=lambda opinions: not opinions)
+    dependents: tuple[ServiceName, ...] | None = Field(default=None, exclude_if=lambda services: services is None)
 
 
 class Step(Value):

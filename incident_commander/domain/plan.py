@@ -194,6 +194,10 @@ class Receipt(Value):
         return self
 
 
+TRUST_RULE = "trust"
+"""The rule name that is reported when the trust level determines the decision."""
+
+
 class Authorisation(Value):
     """The decision to allow a plan, deny it, or require a person's approval.
 
@@ -248,12 +252,14 @@ class ApprovalRequest(Value):
         reason: Why a person must approve the plan.
         expires_at: When the request expires if nobody answers.
         proposal: The model's proposal, or None if the agents voted for the plan.
+        joins: The model's open proposal that has the same fix as the agents' plan. People are not notified of it again.
     """
 
     plan: Digest
     expires_at: UtcDatetime
     reason: str = ""
     proposal: Proposal | None = Field(default=None, exclude_if=lambda proposal: proposal is None)
+    joins: Digest | None = Field(default=None, exclude_if=lambda digest: digest is None)
 
 
 class ApprovalAnswer(Value):

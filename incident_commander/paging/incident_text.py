@@ -9,14 +9,12 @@ from ..domain.alert import SEVERITIES, URGENT, Alert, Severity
 from ..domain.approval_options import shown_options
 from ..domain.attempts import attempts
 from ..domain.event import PAGER, Event
-from ..domain.findings import Defect, Diagnosis
+from ..domain.findings import Defect
 from ..domain.model_opinion import ModelOpinion
 from ..domain.notification import Phase
-from ..domain.plan import Plan
 from ..domain.record import IncidentRecord, impact_now, reopens
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import (
-    CHECK_THE_ALERT,
     evidence_statement,
     finding_statement,
     has_finding,
@@ -27,9 +25,9 @@ from ..domain.texts.messages import some_of
 from ..domain.texts.missing_data import missing_data
 from ..domain.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
 from ..domain.texts.proposal_texts import options_text
-from ..domain.texts.stored_reasons import current_question
 from ..domain.texts.wording import minutes, one_line
 from ..ingest.titles import is_about
+from .advice import LONGEST_SENTENCE, advice, has_just_failed
 from .channels.message import COMMAND, NO_COMMAND
 from .decisions.history import Condition
 from .decisions.updates import ENDED, Change, phase_in
@@ -38,7 +36,6 @@ MOST_SERVICES = 6
 MOST_APPROVERS = 3
 LONGEST_LINK = 1000
 LONGEST_COMMAND = 1000
-LONGEST_SENTENCE = 500
 _WEB_ADDRESS = re.compile(r"https?://[^\s<>\"]+")
 _LINKS = (
     ("Runbook", ("runbook_url", "runbook")),
@@ -63,7 +60,6 @@ _CHANGES: dict[Change, str] = {
     "model": "the model's conclusion",
     "unreachable": "the people on call cannot be reached",
 }
-_CHECK_THE_MODEL = "Check the model's evidence, and fix the cause if you agree with it."
 _UNREACHABLE = "You are paged because nobody on this alert's route can be reached. Check their channels afterwards.\n"
 
 
@@ -96,6 +92,8 @@ def _state_after(change: Change, record: IncidentRecord, state: str) -> str:
     """Return the words with which a subject reports a change, given those for the incident's state."""
     if change in ("back", "worse"):
         return ", ".join(filter(None, (_CHANGES[change], state)))
+    if change == "needs_person" and has_just_failed(record):
+        return "the fix failed, needs you"
     if change in ("handed_over", "assigned") and (event := _last_assignment(record)) is not None:
         return f"{text.words(change)} to {one_line(str(event.payload.get('to') or event.payload['by']), 60)}"
     if change in ("cause", "service") and phase_of(record) in ENDED:
@@ -368,6 +366,8 @@ def next_step(record: IncidentRecord) -> str:
     if options := shown_options(record):
         expires_at = min(each.request.expires_at for each in options)
         until = f"{expires_at:%d %b %H:%M} UTC" + (", real time" if incident.traits.simulated else "")
+        if len(options) > 1:
+            return f"Approve one of two fixes, or deny them, by {until}. {options_text(options)}"
         return f"Approve or deny: {options_text(options)} (until {until})"
     if phase != "needs_person":
         has_begun = incident.stage is not None or record.diagnosis is not None
@@ -375,10 +375,7 @@ def next_step(record: IncidentRecord) -> str:
         if incident.severity in URGENT and not incident.taken_by and incident.traits.staffed:
             return f"{state} Acknowledge the incident so that it is not escalated further."
         return f"{state} Nothing is needed from you yet." if has_begun else state
-    suggested = _suggested(record)
-    if suggested is not None:
-        return f"Recommended action: {text.plan_text(suggested)}"
-    return _next_look(record.diagnosis, record.model_opinion)
+    return advice(record)
 
 
 def defect_to_fix(record: IncidentRecord) -> Defect | None:
@@ -390,7 +387,7 @@ def defect_to_fix(record: IncidentRecord) -> Defect | None:
 def manual_fix(record: IncidentRecord) -> str:
     """Return the fix for `defect_to_fix`, or an empty string if the next step already includes that fix."""
     fix = one_line(defect.fix, LONGEST_SENTENCE) if (defect := defect_to_fix(record)) else ""
-    return "" if fix == next_step(record) else fix
+    return "" if fix in next_step(record) else fix
 
 
 def fits_a_message(command: str) -> bool:
@@ -403,25 +400,6 @@ def _fix_lines(record: IncidentRecord) -> Iterator[str]:
         yield f"Manual fix: {fix}"
     if (defect := defect_to_fix(record)) and defect.command:
         yield COMMAND + defect.command if fits_a_message(defect.command) else NO_COMMAND
-
-
-def _suggested(record: IncidentRecord) -> Plan | None:
-    """Return the plan that the agents agreed on, if it was not run."""
-    agreed, receipt = record.chosen, record.receipt
-    if agreed is None or agreed.action is None or record.diagnosis is None or record.diagnosis.cause is None:
-        return None
-    return None if receipt is not None and receipt.action == agreed.action else agreed
-
-
-def _next_look(diagnosis: Diagnosis | None, opinion: ModelOpinion | None) -> str:
-    """Return what the recipient can check next."""
-    if diagnosis and diagnosis.defect:
-        return one_line(diagnosis.defect.fix, LONGEST_SENTENCE)
-    only_model_has_cause = opinion and opinion.leads and opinion.faults and opinion.found is None
-    if only_model_has_cause:
-        return _CHECK_THE_MODEL
-    question = current_question(diagnosis) if diagnosis else ""
-    return one_line(question, LONGEST_SENTENCE) if question else CHECK_THE_ALERT
 
 
 def _withheld_detail(record: IncidentRecord) -> str:

@@ -7,7 +7,7 @@ from typing import Literal
 
 from ..actions.authority import covers
 from ..actions.catalogue import Catalogue
-from ..domain.approval_options import Option, agents_option, open_options, shown_options
+from ..domain.approval_options import Option, agents_option, is_about, open_options, shown_options
 from ..domain.base import Digest, IncidentId
 from ..domain.incident import Incident
 from ..domain.plan import ApprovalAnswer, Argument, Plan, Proposal, is_same_fix
@@ -18,7 +18,6 @@ from ..paging.routes.routing import Routing
 from ..store import Database, Unit
 from ..store.manual_changes import NotPossible
 from .assignment import take
-from .authorisation import is_about
 from .pending_approval import PendingApproval, pending_approval, warning_key
 from .proposals.answers import ProposalAnswers
 from .stage_context import load_record
@@ -75,6 +74,10 @@ class NotAwaiting(Exception):
 
 class NotPermitted(NotAwaiting):
     """The policy restricts who may answer this request, and does not list this person."""
+
+
+class CannotRunNow(NotAwaiting):
+    """The request is open, but something such as the kill switch or a silence keeps its action from running."""
 
 
 class Approvals:
@@ -172,7 +175,7 @@ class Approvals:
         try:
             is_stored = await self._proposals.store(record, proposal, given)
         except NotPossible as refusal:
-            raise NotAwaiting(str(refusal)) from refusal
+            raise CannotRunNow(str(refusal)) from refusal
         if not is_stored:
             _check_repeated(await load_record(self._database, incident_id), proposal.plan.digest, given.answer)
         elif given.answer == "approved":

@@ -2,9 +2,10 @@
 
 from ..actions.authority import TRUST_RULE
 from ..agents import diagnosis
+from ..domain.approval_options import is_about
 from ..domain.attempts import attempts
 from ..domain.findings import Diagnosis
-from ..domain.plan import ApprovalAnswer, Authorisation, Plan, is_same_fix, is_same_step
+from ..domain.plan import ApprovalAnswer, Authorisation, Plan, is_same_step
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import place_text
@@ -76,13 +77,3 @@ def not_approved(answer: ApprovalAnswer) -> str:
     if answer.answer == "expired":
         return f"The approval request expired. {text.full_stop(answer.reason)}"
     return text.full_stop(f"{answer.by} denied the action: {answer.reason}")
-
-
-def is_about(record: IncidentRecord, answer: ApprovalAnswer, plan: Plan) -> bool:
-    """Return whether an answer was about the same action, target and setting as the plan, whatever the values.
-
-    An answer to a model's proposal is only about that fix, so a wrong proposal cannot rule out the right rollback.
-    """
-    asked = record.plan(answer.plan) if answer.plan else None
-    is_same = is_same_step if answer.proposal is None else is_same_fix
-    return asked is not None and is_same(asked.action, plan.action)

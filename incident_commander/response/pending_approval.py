@@ -11,14 +11,17 @@ from ..domain.approval_options import Option, shown_options
 from ..domain.ballot import Tally
 from ..domain.base import Digest, IncidentId, UtcDatetime, Value
 from ..domain.findings import Diagnosis
+from ..domain.model_investigation import ModelInvestigation
 from ..domain.model_proposals import proposal_of
 from ..domain.plan import Action, ActionName, Argument, Plan, Proposal, is_same_fix
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import diagnosis_paragraph
-from ..domain.texts.model_texts import disagreement_text
+from ..domain.texts.model_texts import conclusion_text, disagreement_text, without_untrusted_name
 from ..domain.texts.proposal_texts import REVISED, ProposedBy, objection_texts, support_text
 
+MAX_FACT_LENGTH = 300
+"""The number of characters of a cited fact that are shown. This is a few lines on a phone."""
 _REVISED_KEY = "revised"
 
 
@@ -39,7 +42,8 @@ class PendingApproval(Value):
 
     Attributes:
         plan: The digest of the plan, which the answer must include.
-        cause: The title of the diagnosis, followed by its quotations.
+        cause: The title of the diagnosis, followed by its quotations. For a model's proposal, it is the model's cause
+            in a fixed sentence, followed by the measured fact that qualified the fix.
         defect: The defect in a Kubernetes cluster, if that is the cause.
         warnings: Which later change the action overwrites, and which tool may undo it. `rationale` ends with them too.
         reason: Why approval is needed.
@@ -154,28 +158,42 @@ def _described(
         expires_at=option.request.expires_at,
         proposed_by="both" if _model_proposes(record, plan) else "agents",
     )
-    return _as_proposal(asked, option.proposal, diagnosis) if option.proposal else asked
+    return _as_proposal(asked, option.proposal, record) if option.proposal else asked
 
 
-def _as_proposal(asked: PendingApproval, proposal: Proposal, diagnosis: Diagnosis | None) -> PendingApproval:
+def _as_proposal(asked: PendingApproval, proposal: Proposal, record: IncidentRecord) -> PendingApproval:
     """Replace what a request says about the agents' plan with the facts of a model's proposal."""
-    cause = diagnosis.cause if diagnosis else None
+    cause = record.diagnosis.cause if record.diagnosis else None
+    investigation = next((each for each in record.model_investigations if each.number == proposal.number), None)
+    fix = investigation.fix if investigation else None
+    agents_radius = asked.blast_radius if cause and cause.service == asked.target else ""
     is_irreversible = asked.irreversible or proposal.irreversible
     return asked.updated(
         {
             "proposed_by": "model",
             "rationale": plan_reason(proposal.plan, None),
-            "cause": "",
+            "cause": _model_cause(investigation, asked.target) if investigation else "",
             "defect": "",
             "undo": "" if is_irreversible else asked.undo,
             "irreversible": is_irreversible,
             "arguments": (),
-            "blast_radius": asked.blast_radius if cause and cause.service == asked.target else "",
+            "blast_radius": _services_text(fix.dependents) if fix and fix.dependents is not None else agents_radius,
             "disagreement": REVISED if asked.disagreement_key else asked.disagreement,
             "votes": support_text(proposal.opinions),
             "objections": objection_texts(proposal.opinions),
         }
     )
+
+
+def _model_cause(investigation: ModelInvestigation, target: str) -> str:
+    """State a model's cause without its own words, followed by the measured fact that qualified its fix.
+
+    A fact about another service is left out, because the approver's role may be limited to the target.
+    """
+    said = conclusion_text(investigation.conclusion, [*map(without_untrusted_name, investigation.faults)])
+    cited = investigation.fix.evidence if investigation.fix else ()
+    fact = next((text.one_line(each.line, MAX_FACT_LENGTH) for each in cited if each.service == target), "")
+    return text.paragraph(said, fact and f"Evidence: {text.full_stop(fact.removeprefix('- '))}")
 
 
 def _votes(tally: Tally | None, plan: Plan) -> str:
@@ -186,9 +204,11 @@ def _votes(tally: Tally | None, plan: Plan) -> str:
 
 
 def _blast_radius(diagnosis: Diagnosis | None) -> str:
-    if diagnosis is None:
-        return ""
-    return ", ".join(diagnosis.blast_radius) or "No other service is known to be affected."
+    return _services_text(diagnosis.blast_radius) if diagnosis else ""
+
+
+def _services_text(affected: Sequence[str]) -> str:
+    return ", ".join(affected) or "No other service is known to be affected."
 
 
 def _fields(plan: Plan, catalogue: Catalogue) -> tuple[ArgumentField, ...]:

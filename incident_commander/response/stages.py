@@ -14,6 +14,7 @@ from ..agents.cures import identity
 from ..agents.supported import candidates
 from ..consensus.deliberation import BALLOT_LIFE, following, open_poll
 from ..consensus.tally import tally
+from ..domain.approval_options import joined_proposal
 from ..domain.ballot import Certificate, QuorumRule, Round, Tally
 from ..domain.base import Digest
 from ..domain.findings import Diagnosis
@@ -264,7 +265,8 @@ class Stages:
             return "go_on"
         approver = context.environment.approver
         expires_at = (now if approver else datetime.now(UTC)) + self.approval_wait
-        request = ApprovalRequest(plan=plan.digest, expires_at=expires_at, reason=decided.reason)
+        joins = joined_proposal(context.record, plan)
+        request = ApprovalRequest(plan=plan.digest, expires_at=expires_at, reason=decided.reason, joins=joins)
         await context.note("approval.requested", "policy", request)
         await context.set_status("awaiting_approval", decided.reason)
         if approver is None:

@@ -45,6 +45,7 @@ class ApprovalRow(Value):
     Attributes:
         source: Who proposed the plan. It is empty if only the agents have proposed one.
         is_proposal: Whether only a model proposed the plan.
+        model_cause: The cause and the measured fact behind such a proposal.
     """
 
     incident_id: str
@@ -72,6 +73,7 @@ class ApprovalRow(Value):
     disagreement_key: str = ""
     source: str = ""
     is_proposal: bool = False
+    model_cause: str = ""
     objections: tuple[str, ...] = ()
 
 
@@ -152,6 +154,7 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
         may_cover_class=asked.action != "restore_setting" and asked.proposed_by != "model",
         source=source_text(asked.proposed_by, has_alternative=has_alternative),
         is_proposal=asked.proposed_by == "model",
+        model_cause=asked.cause if asked.proposed_by == "model" else "",
         objections=asked.objections,
         arguments=tuple(_argument(field) for field in asked.arguments),
         checks=asked.checks,

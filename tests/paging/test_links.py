@@ -202,3 +202,11 @@ async def test_the_card_has_the_models_title_only_if_a_message_to_its_owner_may_
     assert f"unverified words (high confidence) {TITLE} The built-in checks" in shown
     await shop.give_roles(ana="responder:checkout")
     assert TITLE not in (await shop.client.get(link)).text
+
+
+async def test_the_card_leaves_out_the_summary_of_a_conclusion_that_is_not_the_answer(shop):
+    await shop.fire("Errors")
+    shop.notifications.message_text.may_quote_model = True
+    await conclude(shop.database, (await shop.incident("Errors")).id, "nothing_wrong", at=shop.now, **WORDS)
+    shown = (await shop.client.get(link_of(shop, "ana"))).text
+    assert (TITLE in shown, WORDS["summary"] in shown) == (True, False)

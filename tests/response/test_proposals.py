@@ -3,20 +3,23 @@
 import json
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from incident_commander.actions.gate import Unauthorised
+from incident_commander.api.acknowledge import _to_approve
 from incident_commander.domain.base import utc_now
 from incident_commander.domain.labels import CauseLabel
 from incident_commander.domain.manual import Order
-from incident_commander.domain.model_investigation import ModelFix
+from incident_commander.domain.model_investigation import Citation, ModelFix
 from incident_commander.domain.model_proposals import proposal_outcomes
 from incident_commander.domain.plan import AgentOpinion
+from incident_commander.domain.texts.proposal_texts import about_one_fix
 from incident_commander.paging.decisions.addressing import recent_record
+from incident_commander.paging.decisions.history import History
 from incident_commander.paging.incident_text import body_of
-from incident_commander.response.approvals import Approvals, NotAwaiting, NotPermitted
+from incident_commander.response.approvals import Approvals, CannotRunNow, NotAwaiting, NotPermitted
 from incident_commander.response.manual import ManualControl
 from incident_commander.response.proposals.answers import ProposalAnswers
 from incident_commander.response.proposals.permission import ProposalPermission
@@ -24,6 +27,7 @@ from incident_commander.response.proposals.requests import MAX_PROPOSAL_AGE, Pro
 from incident_commander.response.slack.questions import SlackAsking
 from incident_commander.response.stage_context import open_context
 from incident_commander.store.manual_changes import append
+from incident_commander.store.paging import Fact
 from incident_commander.views.card.content import summary_of
 from incident_commander.views.card.html import approval_page
 from incident_commander.views.limited import record_within
@@ -85,7 +89,7 @@ class Desk:
 
     async def model_proposes(self, action=RESTART, **fields):
         number = len((await self.world.record()).model_investigations) + 1
-        fix = ModelFix(plan=plan(action), reason=f"Run {COMMAND}", evidence=CITED, opinions=OPINIONS, **fields)
+        fix = ModelFix(plan=plan(action), reason=f"Run {COMMAND}", evidence=CITED, opinions=OPINIONS).updated(fields)
         async with self.world.database.write() as unit:
             for kind, payload in events_of(concluded(cause("orders"), number=number).updated({"fix": fix})):
                 await append(unit, INCIDENT, kind, "diagnosis", payload)
@@ -172,7 +176,7 @@ async def test_the_kill_switch_a_silence_and_the_approvers_list_refuse_it_even_i
     with pytest.raises(NotPermitted, match="ask one of: Ada"):
         await idle.answer(asked, by="Mallory")
     await idle.stages.trust.throw_kill_switch(True, "Ben", "another migration")
-    with pytest.raises(NotAwaiting, match="another migration"):
+    with pytest.raises(CannotRunNow, match="another migration"):
         await idle.answer(asked)
     idle.patch.setattr("incident_commander.response.proposals.permission.is_silenced", AsyncMock(return_value=True))
     with pytest.raises(NotAwaiting, match="silenced"):
@@ -297,7 +301,8 @@ async def test_messages_and_the_card_label_it_and_show_objections_but_none_of_th
         message = body_of(await recent_record(unit, incident), (), "", utc_now())
     summary = replace(await summary_of(database, incident, None, may_read=False), cause="")
     card = approval_page(summary, approval_rows(asked), "Ada", "/ops")
-    assert "proposed by the agents; or Restart orders, proposed by the model" in message
+    assert "Approve one of two fixes, or deny them, by " in message
+    assert ". Proposed by the model: Restart orders." in message
     assert all(f'data-plan="{each.plan}"' in card for each in asked.options)
     assert "Proposed by the model" in card
     assert "The diagnosis agent objects: The cause is &lt;uncertain&gt;." in card
@@ -314,3 +319,51 @@ async def test_slack_offers_it_only_with_a_list_of_approvers_and_never_for_a_cla
     assert ("the model's proposal" in message["text"], has_model_text(json.dumps(message))) == (True, False)
     with pytest.raises(NotPermitted, match="IC_SLACK_APPROVERS"):
         await idle.answer(asked, may_answer_proposal=False)
+
+
+async def test_the_message_after_a_failed_fix_says_that_it_failed(idle):
+    idle.world.gauges.latency = (400.0, lambda _: 900.0)
+    await idle.answer(await idle.model_proposes(SCALED))
+    record = await idle.world.run("deliberate", "authorise", "execute", "verify")
+    async with idle.world.database.read() as unit:
+        message = body_of(await recent_record(unit, record.incident), (), "", utc_now())
+    assert "This fix did not pass its checks: Scale out orders" in message
+
+
+async def test_a_denial_escalates_at_once_without_waiting_for_the_follow_up(idle):
+    asked = await idle.model_proposes()
+    await idle.answer(asked, "denied")
+    assert await idle.status() == "escalated"
+
+
+async def test_it_shows_the_cause_the_measured_fact_and_the_dependent_services(idle):
+    facts = [Citation(quote="rose", line=f"Threads of {name} rose", source="", service=name) for name in ("db", ORDERS)]
+    asked = await idle.model_proposes(evidence=tuple(facts), dependents=("edge",))
+    summary = await summary_of(idle.world.database, (await idle.world.record()).incident, None, may_read=False)
+    assert asked.cause.startswith("The model suggests a bad deployment of orders")
+    assert (asked.cause.endswith("Evidence: Threads of orders rose."), asked.blast_radius) == (True, "edge")
+    assert asked.cause in approval_page(summary, approval_rows(asked), "Ada", "/ops")
+
+
+async def test_the_card_warns_an_approver_that_the_kill_switch_is_on(idle):
+    await idle.model_proposes()
+    await idle.stages.trust.throw_kill_switch(True, "Ben", "a migration")
+    idle.patch.setattr("incident_commander.api.acknowledge.may_approve", lambda *_: True)
+    services = Mock(operations=Mock(approvals=idle.approvals, trust=idle.stages.trust))
+    incident = (await idle.world.record()).incident
+    options, warning = await _to_approve(services, Mock(), incident, Mock(), "Ada")
+    summary = replace(await summary_of(idle.world.database, incident, None, may_read=False), approval_refusal=warning)
+    assert "The kill switch is on" in approval_page(summary, options, "Ada", "/ops")
+
+
+@pytest.mark.parametrize(("action", "is_news"), [(SCALED, False), (RESTART, True)])
+async def test_people_are_notified_again_only_if_the_agents_ask_for_another_fix(idle, action, is_news):
+    first, history = await idle.model_proposes(action), History()
+    await idle.agents_ask()
+    for each in (await idle.world.record()).of_kind("approval.requested"):
+        history.add(Fact(INCIDENT, each.sequence, each.kind, each.actor, each.occurred_at, each.payload))
+    assert (history.plan != first.plan) is is_news
+
+
+def test_an_objection_is_about_the_one_fix():
+    assert about_one_fix("None of the plans is expected to help.") == "This fix is not expected to help."

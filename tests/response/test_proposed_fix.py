@@ -72,6 +72,7 @@ async def test_a_proposal_survives_restarts_and_investigations_and_runs_once(tmp
             record = await ended(serving, incident)
     assert (asked.proposed_by, asked.action, len(record.of_kind("approval.requested"))) == ("model", "restart", 1)
     assert tuple(each.agent for each in record.model_investigations[0].fix.opinions) == VOTERS
+    assert record.model_investigations[0].fix.dependents is not None
     assert (record.incident.status, record.order.by, len(mill.restarts)) == ("resolved", "Ada", 1)
     assert [each.state for each in proposal_outcomes(record)] == ["held"]
 

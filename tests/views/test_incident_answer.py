@@ -106,7 +106,7 @@ def test_two_faults_a_link_and_a_continued_conclusion_are_shown_as_such_to_every
     faults = POOL, cause("edge", "unknown", link_to="cart", is_simultaneous=True), cause("search")
     shown = record(CONFIRMED, *model(*faults, number=2, continues=1, **WORDS))
     both = "2 simultaneous faults: an exhausted connection pool in orders-db and a broken link between cart and edge"
-    continued = "This conclusion continues an earlier investigation by the model."
+    continued = "The model investigated again to take account of what happened after its earlier conclusion."
     assert page(shown).model_notes == (SUMMARY, f"The model suggests {both}.", continued)
     limited = page(record_within(shown, ["cart"]))
     assert (limited.headline, limited.model_notes) == (f"The model suggests {both} (high confidence).", (continued,))
@@ -114,6 +114,11 @@ def test_two_faults_a_link_and_a_continued_conclusion_are_shown_as_such_to_every
     assert suggestions.leads
     assert suggestions.rows[1].title == "At the same time: a broken link between cart and edge"
     assert trace_rows(shown, NOW)[0].title.endswith("continuing investigation 1")
+
+
+def test_two_faults_are_not_repeated_after_a_title_that_names_both():
+    shown = record(*model(POOL, cause("edge", is_simultaneous=True), title="Both orders-db and edge fail"))
+    assert page(shown).model_notes == ()
 
 
 def test_the_postmortem_is_read_with_the_title_but_is_stored_and_edited_without_it():

@@ -4,6 +4,7 @@ The results are not escaped. They contain whatever the opinion contains, so pass
 `for_message` first, unless the reader may see the model's text.
 """
 
+import re
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -117,10 +118,10 @@ def title_label(opinion: ModelOpinion) -> str:
 def opinion_notes(opinion: ModelOpinion) -> tuple[str, ...]:
     """Return what a title may leave out: simultaneous faults, a broken link, and that it continues an earlier one."""
     notes = []
-    if opinion.conclusion.title and opinion.has_several_components:
+    if opinion.conclusion.title and opinion.has_several_components and not _title_names_all(opinion):
         notes.append(f"The model suggests {_faults_phrase(opinion.faults)}.")
     if opinion.continues is not None:
-        notes.append("This conclusion continues an earlier investigation by the model.")
+        notes.append("The model investigated again to take account of what happened after its earlier conclusion.")
     return tuple(notes)
 
 
@@ -168,6 +169,12 @@ def disagreement_text(opinion: ModelOpinion | None) -> str:
     if opinion is None or not opinion.disagrees:
         return ""
     return f"The agents {_finding(opinion)}. {opinion_text(opinion)}"
+
+
+def _title_names_all(opinion: ModelOpinion) -> bool:
+    """Return whether the model's title names every component of its faults."""
+    words = {word.strip(".") for word in re.findall(r"[\w.-]+", opinion.conclusion.title.lower())}
+    return all(name.lower() in words for each in opinion.faults for name in (each.service, each.link_to) if name)
 
 
 def _finding(opinion: ModelOpinion) -> str:

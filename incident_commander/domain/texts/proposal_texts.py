@@ -14,6 +14,11 @@ _SOURCES: dict[ProposedBy, str] = {
     "model": "Proposed by the model",
     "both": "Proposed by both the agents and the model",
 }
+_ABOUT_ONE_FIX = {
+    "None of the plans acts": "This fix does not act",
+    "None of the plans would": "This fix would not",
+    "None of the plans is": "This fix is not",
+}
 REVISED = "The model has investigated again since, and no longer proposes this fix."
 
 
@@ -24,12 +29,18 @@ def source_text(proposed_by: ProposedBy, *, has_alternative: bool = False) -> st
 
 def options_text(options: Sequence[Option]) -> str:
     """Name the fixes that a person can choose from, and say who proposed each unless only the agents did."""
-    if len(options) == 1 and options[0].proposal is None:
-        return text.plan_text(options[0].plan)
-    named = (
-        f"{text.plan_text(each.plan)}, {_SOURCES['model' if each.proposal else 'agents'].lower()}" for each in options
+    if len(options) == 1:
+        return text.plan_text(options[0].plan) + (", proposed by the model" if options[0].proposal else "")
+    return " ".join(
+        f"{_SOURCES['model' if each.proposal else 'agents']}: {text.plan_text(each.plan)}." for each in options
     )
-    return "; or ".join(named)
+
+
+def about_one_fix(reason: str) -> str:
+    """Reword an agent's objection to all plans of a vote, for a model's proposal, which is examined alone."""
+    for several, one in _ABOUT_ONE_FIX.items():
+        reason = reason.replace(several, one)
+    return reason
 
 
 def support_text(opinions: Sequence[AgentOpinion]) -> str:

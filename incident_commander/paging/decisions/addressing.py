@@ -31,7 +31,7 @@ _KINDS: tuple[EventKind, ...] = (
     "incident.status_changed", "diagnosis.made", "predictions.made", "plans.proposed", "plan.edited", "quorum.reached",
     "quorum.failed", "approval.requested", "approval.answered", "action.requested", "action.received",
     "action.unknown", "rollback.received", "order.accepted", "incident.taken", "incident.released",
-    "incident.handed_over", "authorisation.decided",
+    "incident.handed_over", "authorisation.decided", "check.judged",
 )  # fmt: skip
 """The events that the text of a message depends on."""
 

@@ -59,7 +59,7 @@ class History:
         asked_at: The time since which a person has been needed.
         returned_at: When the incident was last reopened.
         cause_key: Identifies the `cause`, or else the `place`, whatever its wording.
-        plan: The plan of the newest approval request.
+        plan: The plan of the newest approval request, or the model's proposal that this request joins.
         was_announced: Whether any message about the incident is on the timeline.
     """
 
@@ -149,7 +149,7 @@ class History:
                 self._is_labelled = fact.kind == "cause.labelled"
                 self._confirmed_number = cast("int | None", payload.get("model_investigation"))
             case "approval.requested":
-                self.plan = Digest(str(payload["plan"]))
+                self.plan = Digest(str(payload.get("joins", payload["plan"])))
             case "action.requested":
                 self.is_acting = True
             case "update.published":

@@ -2,13 +2,14 @@
 
 from dataclasses import dataclass
 
-from ...domain.approval_options import model_option
+from ...domain.approval_options import agents_option, model_option
 from ...domain.manual import Order
 from ...domain.plan import ApprovalAnswer, Proposal
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...store import Database
 from ...store.manual_changes import NotPossible, append
+from ..authorisation import not_approved
 from ..people.orders import ORDER_LIFE, idle_record, order_refusal
 from ..stage_context import record_in
 from .permission import ProposalPermission
@@ -25,6 +26,8 @@ class ProposalAnswers:
     async def store(self, record: IncidentRecord, proposal: Proposal, answer: ApprovalAnswer) -> bool:
         """Store an answer, and an order if it is an approval. Return False if the proposal is no longer open.
 
+        A denial of the only open option escalates the incident at once, even during an investigation.
+
         Raises:
             NotPossible: The approval is refused, because the action cannot run now. The proposal stays open.
         """
@@ -33,7 +36,8 @@ class ProposalAnswers:
         answer = answer.updated({"action": action.name if action else None})
         order = await self._order(record, proposal, answer) if answer.answer == "approved" else None
         async with self.database.write() as unit:
-            option = model_option(await record_in(unit, incident_id))
+            current = await record_in(unit, incident_id)
+            option = model_option(current)
             if option is None or option.plan.digest != proposal.plan.digest:
                 return False
             await append(unit, incident_id, "approval.answered", answer.by, answer.model_dump(mode="json"))
@@ -42,6 +46,8 @@ class ProposalAnswers:
                 await change_status(unit, idle, "open", f"Approved by {answer.by}.")
                 signed = unit.ledger.sign_order(order)
                 await append(unit, incident_id, "order.given", answer.by, signed.model_dump(mode="json"))
+            elif not _agents_set_status(current):
+                await change_status(unit, current, "escalated", not_approved(answer))
         return True
 
     async def _order(self, record: IncidentRecord, proposal: Proposal, answer: ApprovalAnswer) -> Order:
@@ -61,3 +67,8 @@ class ProposalAnswers:
         if refused := decided.reason if decided.decision == "deny" else order_refusal(decided, order):
             raise NotPossible(f"the action cannot run now: {refused.removesuffix('.')}")
         return order
+
+
+def _agents_set_status(record: IncidentRecord) -> bool:
+    """Return whether the agents have an open option or may be about to add one, so that the status is theirs to set."""
+    return agents_option(record) is not None or record.incident.stage == "authorise"

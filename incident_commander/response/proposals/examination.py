@@ -1,19 +1,22 @@
 """Has the five agents examine a model's proposal. This is not a vote: nothing is signed, and nothing is blocked."""
 
+import asyncio
 import logging
 
 from ...agents import panel
 from ...agents.case import Case
 from ...agents.resolution import tell_a_person
+from ...analysis.call_graph import call_graph
 from ...domain.model_investigation import ModelFix
 from ...domain.plan import AgentOpinion, Plan
+from ...domain.texts.proposal_texts import about_one_fix
 from ..workers import Workers
 
 log = logging.getLogger(__name__)
 
 
 async def examined(fix: ModelFix | None, case: Case, analysts: Workers) -> ModelFix | None:
-    """Return the fix with the agents' opinions. A fix for which no approval will be requested is returned as it is."""
+    """Add the agents' opinions and the dependent services to a fix, unless no approval will be requested for it."""
     if fix is None or fix.withheld or not case.incident.traits.followed_up:
         return fix
     try:
@@ -21,7 +24,9 @@ async def examined(fix: ModelFix | None, case: Case, analysts: Workers) -> Model
     except Exception:  # The model's conclusion must not be lost with its fix.
         log.exception("incident=<%s> | the agents could not examine the model's fix", case.incident.id)
         return fix.updated({"withheld": "The agents could not examine this fix. See the server's log."})
-    return fix.updated({"opinions": tuple(_opinion(vote, fix.plan) for vote in votes)})
+    graph = await asyncio.to_thread(call_graph, case.observations)
+    dependents = graph.dependents(fix.plan.action.target) if fix.plan.action else ()
+    return fix.updated({"opinions": tuple(_opinion(vote, fix.plan) for vote in votes), "dependents": dependents})
 
 
 def _opinion(vote: panel.Vote, plan: Plan) -> AgentOpinion:
@@ -32,4 +37,4 @@ def _opinion(vote: panel.Vote, plan: Plan) -> AgentOpinion:
         return AgentOpinion(agent=vote.voter, stance="abstains", reason=judgement.reason)
     if judgement.choice == plan.digest:
         return AgentOpinion(agent=vote.voter, stance="supports", reason=judgement.reason)
-    return AgentOpinion(agent=vote.voter, stance="objects", reason=judgement.reason)
+    return AgentOpinion(agent=vote.voter, stance="objects", reason=about_one_fix(judgement.reason))

@@ -16,8 +16,9 @@ from ...domain.texts.diagnosis_texts import diagnosis_paragraph
 from ...domain.texts.model_texts import checks_text, opinion_with_agreement, quoted_opinion
 from ...domain.texts.proposal_texts import source_text
 from ...domain.texts.wording import one_line
+from ...paging.advice import LONGEST_SENTENCE
 from ...paging.channels.message import NO_COMMAND
-from ...paging.incident_text import LONGEST_SENTENCE, fits_a_message, page_of
+from ...paging.incident_text import fits_a_message, page_of
 from ..pending_approval import PendingApproval
 
 Pressed = Literal["approve", "approve_class", "deny", "take", "close"]

@@ -106,6 +106,7 @@ def _approve(row: ApprovalRow) -> rx.Component:
         _refusal(row),
         rx.el.dl(
             fact("Why", row.rationale),
+            rx.cond(row.model_cause != "", fact("Root cause", row.model_cause)),
             fact("Also affected", row.blast_radius),
             rx.cond(row.undo != "", fact("Undo", row.undo)),
             rx.cond(

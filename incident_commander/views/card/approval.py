@@ -6,6 +6,7 @@ from ...response.approvers import whom_to_ask
 from ...response.pending_approval import PendingApproval
 
 CANNOT_APPROVE = "You cannot approve this fix."
+KILL_SWITCH_IS_ON = "The kill switch is on, so no fix can run. Turn it off before you approve."
 
 
 async def approval_refusal(

@@ -40,7 +40,7 @@ class Summary:
         other_opinion: What the built-in checks say if a model's conclusion is the answer, or else that conclusion.
         next_step: The next step, or the plans if `needs_approval` is set.
         escalation: The start of the sentence about the next page, whose time is `escalates_at`.
-        approval_refusal: Whom to ask, if the reader cannot approve the plan.
+        approval_refusal: Whom to ask if the reader cannot approve the plan, or else that the kill switch is on.
     """
 
     severity: str

@@ -45,19 +45,21 @@ def approval_page(summary: Summary, options: Sequence[ApprovalRow], approver: st
         content, buttons = _option(options[0]), [_approve(options[0], approver, incident_url, is_primary=True)]
     may_change = not all(each.is_proposal for each in options)
     other = _choice(Choice("Deny or change the fix" if may_change else "Deny the fix", incident_url), is_primary=False)
-    return _page(summary.title, _heading(summary) + content + refusal + _buttons(*buttons, other), summary.severity)
+    above = _heading(summary) + _warnings(summary.approval_refusal)
+    return _page(summary.title, above + content + refusal + _buttons(*buttons, other), summary.severity)
 
 
 def _option(asked: ApprovalRow, button: str = "") -> str:
     undo = "<strong>Cannot be undone.</strong>" if asked.irreversible else "Can be undone."
     denied = (f"Denied before: {each}" for each in asked.denied_before[:1])
     checks = "".join(f"<li>{escape(each)}</li>" for each in asked.checks)
+    cause = f"<h2>Root cause</h2><p>{escape(asked.model_cause)}</p>" if asked.model_cause else ""
     return (
         f'<section class="step option"><h2>{escape(asked.source or "Proposed fix")}</h2>'
         f'<p class="cause">{escape(asked.text)}</p>'
         f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p>"
         + _warnings(asked.disagreement, " ".join(asked.objections), *denied)
-        + f"<details><summary>Reasons and checks</summary><p>{escape(asked.rationale)}</p>"
+        + f"<details><summary>Reasons and checks</summary><p>{escape(asked.rationale)}</p>{cause}"
         f"<h2>Also affected</h2><p>{escape(asked.blast_radius)}</p>"
         f"<h2>Checks after the action</h2><ul>{checks}</ul></details>{button}</section>"
     )

@@ -1,0 +1,87 @@
+"""Says what a person can do about an incident that the agents have left to them."""
+
+from ..domain.approval_options import is_about
+from ..domain.attempts import attempts
+from ..domain.base import Digest
+from ..domain.findings import Diagnosis
+from ..domain.model_opinion import ModelOpinion
+from ..domain.plan import TRUST_RULE, Action, Authorisation, Plan, is_same_step
+from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
+from ..domain.texts.diagnosis_texts import CHECK_THE_ALERT
+from ..domain.texts.stored_reasons import current_question
+from ..domain.texts.wording import one_line
+
+LONGEST_SENTENCE = 500
+_CHECK_THE_MODEL = "Check the model's evidence, and fix the cause if you agree with it."
+_FIND_ANOTHER_FIX = "Check the evidence, and look for another fix."
+_NOT_SET_UP = (TRUST_RULE, "no-policy")
+"""The rules that keep the agents from acting without saying anything against the action itself."""
+
+
+def advice(record: IncidentRecord) -> str:
+    """Return the next step. An action that failed, was denied or is not allowed is reported as such."""
+    failed = _failed_action(record)
+    failure = f"This fix did not pass its checks: {text.action_text(failed)}." if failed else ""
+    if (plan := _suggested(record)) is not None:
+        return text.paragraph(failure, _recommendation(record, plan))
+    diagnosis = record.diagnosis
+    cause = diagnosis.cause if diagnosis else None
+    # The usual advice for a cause is often the very action that has failed.
+    was_cause_treated = failed and cause and cause.defect is None and cause.service == failed.target
+    step = _FIND_ANOTHER_FIX if was_cause_treated else _next_look(diagnosis, record.model_opinion)
+    return text.paragraph(failure, step)
+
+
+def has_just_failed(record: IncidentRecord) -> bool:
+    """Return whether the newest action failed its checks, and the incident has not been diagnosed again since."""
+    last = record.latest("check.judged", "diagnosis.made")
+    return last is not None and last.kind == "check.judged" and _failed_action(record) is not None
+
+
+def _failed_action(record: IncidentRecord) -> Action | None:
+    """Return the newest action that was applied, if it failed its checks."""
+    tried = attempts(record)
+    return tried[-1].action if tried and tried[-1].unmet else None
+
+
+def _suggested(record: IncidentRecord) -> Plan | None:
+    """Return the plan that the agents agreed on, if it was not run and is about the current cause."""
+    agreed, receipt, cause = record.chosen, record.receipt, record.diagnosis.cause if record.diagnosis else None
+    if agreed is None or agreed.action is None or cause is None:
+        return None
+    last = record.latest("diagnosis.made", "quorum.reached", "order.accepted")
+    is_for_earlier_cause = last is not None and last.kind == "diagnosis.made" and agreed.action.target != cause.service
+    was_run = receipt is not None and receipt.action == agreed.action
+    has_failed = any(each.unmet and is_same_step(each.action, agreed.action) for each in attempts(record))
+    return None if is_for_earlier_cause or was_run or has_failed else agreed
+
+
+def _recommendation(record: IncidentRecord, plan: Plan) -> str:
+    """Recommend a plan, or else say who or what has refused it."""
+    fix = text.plan_text(plan)
+    answers = [each for each in record.approvals if each.answer == "denied" and is_about(record, each, plan)]
+    if answers:
+        return f"{one_line(answers[-1].by, 60)} denied this fix: {fix}. {_FIND_ANOTHER_FIX}"
+    decided = _authorisation(record, plan)
+    if decided is None or decided.decision != "deny" or decided.rule in _NOT_SET_UP:
+        return f"Recommended action: {fix}"
+    return f"This fix was not allowed to run: {fix}. {text.as_sentence(one_line(decided.reason, LONGEST_SENTENCE))}"
+
+
+def _authorisation(record: IncidentRecord, plan: Plan) -> Authorisation | None:
+    """Return the policy's newest decision, if it was about the same step as a plan."""
+    event = record.latest("authorisation.decided")
+    judged = record.plan(Digest(str(event.payload.get("plan")))) if event else None
+    return record.authorisation if judged and is_same_step(judged.action, plan.action) else None
+
+
+def _next_look(diagnosis: Diagnosis | None, opinion: ModelOpinion | None) -> str:
+    """Return what the recipient can check next."""
+    if diagnosis and diagnosis.defect:
+        return one_line(diagnosis.defect.fix, LONGEST_SENTENCE)
+    only_model_has_cause = opinion and opinion.leads and opinion.faults and opinion.found is None
+    if only_model_has_cause:
+        return _CHECK_THE_MODEL
+    question = current_question(diagnosis) if diagnosis else ""
+    return one_line(question, LONGEST_SENTENCE) if question else CHECK_THE_ALERT
