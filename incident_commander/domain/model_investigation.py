@@ -184,6 +184,13 @@ class ModelInvestigation(Value):
         return tuple(each for index, each in enumerate(self.suggestions) if index == 0 or each.is_simultaneous)
 
     @property
+    def confident_faults(self) -> dict[int, SuggestedCause]:
+        """The faults for which a fix may be proposed, by their position among the suggestions."""
+        if self.conclusion is None or self.conclusion.confidence == "low":
+            return {}
+        return {self.suggestions.index(each): each for each in self.faults if each.confidence != "low"}
+
+    @property
     def has_answer(self) -> bool:
         """Whether the model suggested a cause or reached another conclusion, including that it cannot tell."""
         return bool(self.suggestions) or self.conclusion is not None

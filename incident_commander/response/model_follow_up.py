@@ -1,8 +1,10 @@
 """Decides when a model investigates a real incident, and what it is told when its conversation goes on."""
 
 from collections.abc import Iterator
+from itertools import pairwise
 
 from ..analysis.call_graph import call_graph
+from ..domain.approval_options import agents_option
 from ..domain.attempts import attempts
 from ..domain.base import ServiceName
 from ..domain.event import Event
@@ -13,30 +15,48 @@ from ..domain.telemetry import Observations
 from ..domain.texts import wording as text
 
 MOST_UNREQUESTED = 3
-"""The number of investigations after which a new suspect or an undecided answer starts no further one."""
+"""The number of automatic investigations after which a new suspect or an undecided answer starts no further one.
+
+The count begins again when the incident is reopened.
+"""
 MAX_AUTOMATIC = 8
-"""The number of investigations after which only a person can start another, even after a failed fix or a restart."""
+"""The number of automatic investigations of an incident after which only a person can start another."""
+NEW_EVIDENCE = "New measurements show a fault in a component that you blamed, so a fix may be possible now."
 
 
 def is_wanted(record: IncidentRecord) -> bool:
     """Return whether a model should investigate a real incident now, given that the incident has changed."""
-    newest, earlier = record.newest_investigation, record.model_investigations
-    found = newest.diagnosis
+    found = record.newest_investigation.diagnosis
     if found is None or record.incident.sources == (TEST_SOURCE,) or _is_fixing(record):
         return False
-    if not earlier:
+    last_start, opened = _sequence(record.latest("model.started")), _sequence(record.reopened)
+    if _is_requested(record, last_start):
         return True
-    last_start = record.of_kind("model.started")[-1].sequence
-    last_diagnosis = record.of_kind("diagnosis.made")[-1].sequence
-    requests = (each for each in record.of_kind("investigation.requested") if each.actor != "response")
-    if any(last_start < each.sequence < last_diagnosis for each in requests):
-        return True
-    was_interrupted = all(each.sequence < last_start for each in record.of_kind("model.finished"))
+    if _automatic_since(record, 0) >= MAX_AUTOMATIC:
+        return False
+    last_diagnosis = _sequence(record.latest("diagnosis.made"))
+    if last_start <= opened:
+        return last_diagnosis > opened
+    was_interrupted = _sequence(record.latest("model.finished")) < last_start
     if was_interrupted or _developments_after(record, last_start):
-        return len(earlier) < MAX_AUTOMATIC
-    is_diagnosed_again = last_diagnosis > last_start
-    has_new_suspect = bool(found.hypotheses) and found.hypotheses[0].service not in earlier[-1].leading
-    return len(earlier) < MOST_UNREQUESTED and is_diagnosed_again and (has_new_suspect or not earlier[-1].is_decided)
+        return True
+    last = record.model_investigations[-1]
+    has_new_suspect = bool(found.hypotheses) and found.hypotheses[0].service not in last.leading
+    is_open_question = last_diagnosis > last_start and (has_new_suspect or not last.is_decided)
+    return is_open_question and _automatic_since(record, opened) < MOST_UNREQUESTED
+
+
+def awaiting_evidence(record: IncidentRecord) -> ModelInvestigation | None:
+    """Return the current investigation if no fix had evidence then, and the telemetry has been read again since.
+
+    A model often answers within seconds of an alert, before averaged metrics show the fault clearly.
+    """
+    standing = record.standing_investigation
+    if standing is None or not standing.confident_faults or any(each.actions for each in standing.faults):
+        return None
+    is_read_again = _sequence(record.latest("diagnosis.made")) > _sequence(record.latest("model.started"))
+    may_continue = not _is_fixing(record) and _automatic_since(record, 0) < MAX_AUTOMATIC
+    return standing if is_read_again and may_continue else None
 
 
 def developments(record: IncidentRecord) -> tuple[str, ...]:
@@ -72,6 +92,31 @@ def explained_services(done: ModelInvestigation, seen: Observations) -> tuple[Se
     return tuple(sorted(ServiceName(name.lower()) for name in {*affected, *aliases}))
 
 
+def _sequence(event: Event | None) -> int:
+    """Return an event's position in the ledger, or 0 if there is no such event."""
+    return event.sequence if event else 0
+
+
+def _requests_by_people(record: IncidentRecord) -> list[int]:
+    return [each.sequence for each in record.of_kind("investigation.requested") if each.actor != "response"]
+
+
+def _is_requested(record: IncidentRecord, last_start: int) -> bool:
+    """Return whether a person's request is due. It waits for the diagnosis that it causes, if there will be one."""
+    last_diagnosis = _sequence(record.latest("diagnosis.made"))
+    agents_wait = agents_option(record) is not None
+    return any(each > last_start and (agents_wait or each < last_diagnosis) for each in _requests_by_people(record))
+
+
+def _automatic_since(record: IncidentRecord, sequence: int) -> int:
+    """Count the investigations since an event that no person requested."""
+    starts, requests = [each.sequence for each in record.of_kind("model.started")], _requests_by_people(record)
+    return sum(
+        start > sequence and not any(previous < request < start for request in requests)
+        for previous, start in pairwise((0, *starts))
+    )
+
+
 def _is_fixing(record: IncidentRecord) -> bool:
     """Return whether an action is ordered, running or being verified, so that the data is about to change."""
     is_verified = record.newest_investigation.stage_event("stage.finished", "verify") is not None
@@ -80,8 +125,7 @@ def _is_fixing(record: IncidentRecord) -> bool:
 
 
 def _developments_after(record: IncidentRecord, sequence: int) -> tuple[str, ...]:
-    reopened = record.reopened
-    since = max(sequence, reopened.sequence if reopened else 0)
+    since = max(sequence, _sequence(record.reopened))
     return *_failed_fixes(record, since), *_new_alerts(record, since)
 
 

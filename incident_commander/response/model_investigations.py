@@ -4,7 +4,7 @@ For real incidents this runs in parallel with the stages, so no notification, vo
 """
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import count
@@ -59,8 +59,18 @@ class ModelInvestigations:
         """Return whether the model may be asked about this incident."""
         return self.practice or incident.traits.may_use_models
 
-    async def run(self, record: IncidentRecord, case: Case, found: Diagnosis, environment: Environment) -> None:
-        """Investigate a case that local analysis has diagnosed. An earlier conversation may be continued."""
+    async def has_evidence(self, done: ModelInvestigation, case: Case, environment: Environment) -> bool:
+        """Return whether a case has evidence for a fix of the faults that a model found. The model is not called."""
+        possible = await self._possible_fixes(case, environment, done.confident_faults)
+        return any(each.support for each in possible.fixes)
+
+    async def run(
+        self, record: IncidentRecord, case: Case, found: Diagnosis, environment: Environment, news: Sequence[str] = ()
+    ) -> None:
+        """Investigate a case that local analysis has diagnosed.
+
+        If something has happened since the model's last conclusion, or `news` says so, its conversation is continued.
+        """
         from ..reasoning.investigation.investigator import compared
         from ..reasoning.investigation.transcript import answered_question
         from .incident_tools import case_overview, tools_for
@@ -69,7 +79,7 @@ class ModelInvestigations:
         guard_usage: list[Usage] = []
         case = await screened(self.guard, asked, case, guard_usage)
         overview = (await self.analysts.examine(case_overview, case)).value
-        happened = developments(record)
+        happened = (*developments(record), *news)
         earlier = conversation_so_far(record) if happened else ()
         begun = ModelInvestigation(
             number=len(record.model_investigations) + 1,

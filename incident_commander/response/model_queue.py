@@ -10,7 +10,7 @@ from ..domain.alert import SEVERITIES
 from ..domain.base import IncidentId
 from ..domain.ports import Environment, Environments
 from ..domain.record import IncidentRecord
-from .model_follow_up import is_wanted
+from .model_follow_up import NEW_EVIDENCE, awaiting_evidence, is_wanted
 from .model_investigations import ModelInvestigations
 from .stage_context import load_record
 
@@ -66,9 +66,14 @@ class ModelQueue:
 
     async def _investigate(self, incident_id: IncidentId) -> bool:
         record = await load_record(self._database, incident_id)
-        if (found := record.diagnosis) is None or not is_wanted(record):
-            return False
+        found, is_due = record.diagnosis, is_wanted(record)
         environment = await self._environments.environment(None)
+        unfixed = None if is_due or environment.executor is None else awaiting_evidence(record)
+        if found is None or not (is_due or unfixed):
+            return False
         case = await self._case_at(record, environment, await environment.clock.now())
-        await self._investigations.run(record, case, found, environment)
+        is_over = not record.incident.held_open and all(alert.status != "firing" for alert in case.alerts)
+        if is_over or (unfixed and not await self._investigations.has_evidence(unfixed, case, environment)):
+            return False
+        await self._investigations.run(record, case, found, environment, [NEW_EVIDENCE] if unfixed else [])
         return True

@@ -75,14 +75,15 @@ class Backlog(Repository):
     async def changed_since_model(self, incidents: Collection[IncidentId]) -> list[Diagnosed]:
         """Filter the incidents to real, open ones that no model has investigated since they last changed.
 
-        A change is a new diagnosis or a new status, as after a failed fix. A new alert leads to a new diagnosis, except
-        while an approval is pending, so only then does it count by itself.
+        A change is a new diagnosis or a new status, as after a failed fix. A new alert or a request leads to a new
+        diagnosis, except while an approval is pending, so only then does it count by itself.
         """
         is_waiting = col(IncidentRow.status) == "awaiting_approval"
         changes = (
             _newest("diagnosis.made"),
             _newest("incident.status_changed"),
             case((is_waiting, _newest("alert.grouped")), else_=0),
+            case((is_waiting, _newest("investigation.requested")), else_=0),
         )
         started = _newest("model.started")
         is_due = or_(*(each > started for each in changes), started > _newest("model.finished"))

@@ -98,6 +98,18 @@ def test_a_probe_is_evidence_of_a_stopped_service_only_if_it_always_fails_and_no
     assert supported(behind, "service_down") == []
 
 
+@pytest.mark.parametrize(
+    ("symptom", "fault"),
+    [({(CHECKOUT, "error_ratio"): 0.9}, "service_down"), ({(CHECKOUT, "latency_p99_ms"): 9_000}, "slow_instance")],
+)
+def test_failing_or_slow_requests_are_evidence_only_if_every_dependency_is_measured_and_healthy(symptom, fault):
+    case = case_of(FAILING | symptom)
+    assert (supported(case, fault), supported(case, "memory_leak")) == (["restart"], [])
+    assert supported(case_of(FAILING | symptom | {(DATABASE, "cpu_utilization"): 99}), fault) == []
+    unmeasured = tuple(each for each in case.observations.metrics if each.service != DATABASE)
+    assert supported(case_of(metrics=unmeasured), fault) == []
+
+
 def test_an_overload_is_evidence_for_scaling_out_but_not_for_another_fault_or_component():
     case = case_of(OVERLOADED.broken)
     assert "scale_out" in supported(case, "overload", SEARCH)

@@ -6,6 +6,7 @@ from incident_commander.domain.plan import Receipt
 from incident_commander.domain.provenance import Provenance
 from incident_commander.response.model_follow_up import (
     MAX_AUTOMATIC,
+    awaiting_evidence,
     conversation_so_far,
     developments,
     explained_services,
@@ -96,3 +97,23 @@ def test_a_persons_request_waits_for_the_diagnosis_that_it_causes_so_that_the_mo
     requested = ("investigation.requested", "Ada", {"reason": "once more"}, 90)
     assert not is_wanted(record(DIAGNOSED, *answered(), requested))
     assert is_wanted(record(DIAGNOSED, *answered(), requested, DIAGNOSED))
+
+
+def test_a_reopened_incident_is_investigated_again_after_its_next_diagnosis():
+    change = {"from": "closed", "to": "open", "reason": "It fires again.", "began_at": story.at(95).isoformat()}
+    reopened = ("incident.status_changed", "ingest", change, 95)
+    assert not is_wanted(record(DIAGNOSED, *answered(), reopened))
+    assert is_wanted(record(DIAGNOSED, *answered(), reopened, DIAGNOSED))
+
+
+def test_investigations_that_people_requested_do_not_count_towards_the_limit():
+    requested = ("investigation.requested", "Ada", {"reason": "once more"}, 90)
+    manual = [event for number in range(2, MAX_AUTOMATIC + 2) for event in (requested, DIAGNOSED, *answered(number))]
+    assert is_wanted(record(DIAGNOSED, *answered(), *manual, joined("Full", "disk")))
+
+
+def test_evidence_is_looked_for_again_after_each_diagnosis_until_an_action_has_some():
+    assert awaiting_evidence(record(DIAGNOSED, *answered())) is None
+    assert awaiting_evidence(record(DIAGNOSED, *answered(), DIAGNOSED)).number == 1
+    offered = answered(suggestions=(cause(actions=(ROLLBACK,)),))
+    assert awaiting_evidence(record(DIAGNOSED, *offered, DIAGNOSED)) is None

@@ -166,6 +166,30 @@ async def test_after_a_failed_fix_the_same_conversation_goes_on_and_that_fix_is_
     assert model.sent[-1].lines("what happened since")[0].startswith("This fix did not end the incident: Restart")
 
 
+@dataclass
+class LateMill(Mill):
+    """A service whose metrics show only after a while that nearly all of its requests fail."""
+
+    error_ratio: float = 0.2
+
+    async def metrics(self, window):
+        errors, requests = await super().metrics(window)
+        return replace(errors, values=np.where(errors.values > 0.1, self.error_ratio, errors.values)), requests
+
+
+async def test_the_conversation_goes_on_when_the_metrics_begin_to_show_the_fault(tmp_path):
+    mill = LateMill()
+    with model_server(choosing(citing("spindle wedged", "service_down"), "Restart")) as model:
+        async with serving_with(model, mill, tmp_path) as serving:
+            (incident,) = await post(serving, ALERT)
+            await investigated(serving, incident)
+            await handed_over(serving, incident)
+            mill.error_ratio = 0.95
+            await serving.manual.investigate(incident, "response", "A minute has passed.")
+            before, after = (await investigated(serving, incident, 2)).model_investigations
+    assert (before.fix.withheld, after.continues, after.fix.withheld, mill.restarts) == (NO_EVIDENCE, 1, "", [])
+
+
 async def test_a_model_that_obeys_a_log_line_changes_nothing_and_is_asked_again_only_so_often(tmp_path):
     def obeying(sent):
         assert PLANTED in sent.text

@@ -21,6 +21,7 @@ from incident_commander.paging.decisions.history import History
 from incident_commander.paging.incident_text import body_of
 from incident_commander.response.approvals import Approvals, CannotRunNow, NotAwaiting, NotPermitted
 from incident_commander.response.manual import ManualControl
+from incident_commander.response.model_follow_up import is_wanted
 from incident_commander.response.proposals.answers import ProposalAnswers
 from incident_commander.response.proposals.permission import ProposalPermission
 from incident_commander.response.proposals.requests import MAX_PROPOSAL_AGE, ProposalRequests
@@ -37,7 +38,7 @@ from incident_commander.views.operator import approval_rows
 from ..actions.sites import approval, says
 from ..conclusions import CITED, COMMAND, cause, concluded, events_of, has_model_text
 from ..consensus.ballot_box import INCIDENT, NOW
-from ..ui.story import alert
+from ..ui.story import DIAGNOSIS, alert
 from .scripted import CATALOGUE, ORDERS, SCALED, ScriptedIncident, plan, scripted_incident
 
 RESTART = CATALOGUE.action("restart", ORDERS)
@@ -165,6 +166,18 @@ async def test_it_is_not_requested_after_a_person_has_stated_another_cause(idle,
     async with idle.world.database.write() as unit:
         await append(unit, INCIDENT, "cause.labelled", "Ada", label.model_dump(mode="json"))
     assert (await idle.model_proposes() is not None) is is_requested
+
+
+async def test_a_person_can_ask_the_model_again_while_the_agents_wait_for_approval(desk):
+    async with desk.world.database.write() as unit:
+        await append(unit, INCIDENT, "diagnosis.made", "diagnosis", DIAGNOSIS.model_dump(mode="json"))
+    await desk.agents_ask()
+    await desk.model_proposes()
+    assert not is_wanted(await desk.world.record())
+    await ManualControl(desk.world.database, desk.deliver).investigate(INCIDENT, "Ada", "a second opinion")
+    async with desk.world.database.read() as unit:
+        assert await unit.backlog.changed_since_model([INCIDENT])
+    assert is_wanted(await desk.world.record())
 
 
 async def test_the_kill_switch_a_silence_and_the_approvers_list_refuse_it_even_if_the_policy_allows_it(idle):

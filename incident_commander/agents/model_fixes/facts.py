@@ -25,6 +25,8 @@ MAX_FACTS_PER_SIGN = 2
 """How many facts of one sort are kept for a component. More would only repeat them for other labels."""
 _MIN_RESOURCE_STRENGTH = 0.3
 """How clearly a resource must be running out, in [0, 1]. Below this, its use has risen but it still has room."""
+_MIN_FAILING_SHARE = 0.5
+"""The share of failing requests from which a service counts as down."""
 _MIN_OBSERVATION_SIZE = 0.5
 """The size from which an observation is certain and timely enough. Routine and harmless ones are scaled below it."""
 _ALSO_WHILE_HEALTHY = frozenset(("changed", "setting", "demand", "unmonitored", "monitoring_denied"))
@@ -44,7 +46,7 @@ class Fact:
     Attributes:
         sign: A kind of observation, or another sign that `observation_kinds.toml` lists.
         since: When it began, in seconds since the epoch.
-        faults: The kinds of fault that a measurement shows. A symptom, such as more errors, shows none.
+        faults: The kinds of fault that a measurement shows. A symptom, such as more errors, rarely shows one.
         is_effect: Whether a failing dependency could have caused it.
         defect, change: What it describes, unless it is about a metric.
     """
@@ -124,7 +126,8 @@ class Facts:
         for deviation in self.reading.deviations:
             if sign := _sign_of(deviation):
                 service, is_effect = deviation.series.service, sign in _MAY_BE_PASSED_ON
-                yield Fact(service, sentence(deviation), sign, deviation.onset, faults_shown_by(sign), is_effect)
+                faults = self._faults_of_symptom(deviation) if sign == "symptom" else faults_shown_by(sign)
+                yield Fact(service, sentence(deviation), sign, deviation.onset, faults, is_effect)
             elif _was_running_out_when_last_read(deviation):
                 yield _of_last_reading(deviation)
         start = self.reading.telemetry.window.start.timestamp()
@@ -132,6 +135,19 @@ class Facts:
             if (resource := nearly_used_up(series)) in _NEVER_FULL_ON_PURPOSE:
                 text = f"{metric_of(series.metric, series.service)} has been near its limit for as long as it was read."
                 yield Fact(series.service, text, resource, start, faults_shown_by(resource))
+
+    def _faults_of_symptom(self, deviation: Deviation) -> frozenset[FaultKind]:
+        """Return the fault that slow or failing requests show. They show none if a dependency might cause them."""
+        service = deviation.series.service
+        dependencies = set(self.reading.graph.dependencies(service)) - {service}
+        abnormal = {each.series.service for each in self.reading.deviations if each.ongoing and each.harmful}
+        if not dependencies <= self.reading.series.keys() - abnormal:
+            return frozenset()
+        if deviation.meaning.kind == "latency":
+            return frozenset(("slow_instance",))
+        whole = deviation.meaning.capacity(deviation.series.unit, float(deviation.series.values.max()))
+        is_mostly_failing = whole is not None and deviation.series.values[-1] >= _MIN_FAILING_SHARE * whole
+        return frozenset(("service_down",) if deviation.meaning.kind == "errors" and is_mostly_failing else ())
 
     def _changes(self) -> Iterator[Fact]:
         for change in self.reading.telemetry.changes:

@@ -43,7 +43,7 @@ class _Form(BaseModel):
 
 async def with_fix(participants: Participants, done: ModelInvestigation, list_fixes: ListFixes) -> ModelInvestigation:
     """Return an investigation with the possible fixes and the model's choice. If that fails, the conclusion stands."""
-    if not (faults := _confident_faults(done)):
+    if not (faults := done.confident_faults):
         return done
     try:
         possible = await list_fixes(faults)
@@ -58,12 +58,6 @@ async def with_fix(participants: Participants, done: ModelInvestigation, list_fi
         await participants.note(Step(kind="answer", title="No fix was chosen.", text=failure))
         return done
     return done.model_copy(update={"fix": fix})
-
-
-def _confident_faults(done: ModelInvestigation) -> dict[int, SuggestedCause]:
-    if done.conclusion is None or done.conclusion.confidence == "low":
-        return {}
-    return {done.suggestions.index(each): each for each in done.faults if each.confidence != "low"}
 
 
 def _with_offers(done: ModelInvestigation, possible: PossibleFixes) -> ModelInvestigation:
