@@ -1,6 +1,8 @@
 """A capable model's recorded tool calls and answers still lead to the right conclusion.
 
 The calls are replayed in order, so a test fails if the overview and the tools no longer show what the model quoted.
+One quotation is shortened to leave out a label whose wording has changed. The recordings end with the conclusion, so
+the question about a fix gets the scripted answer "none".
 """
 
 import json
@@ -13,6 +15,7 @@ from incident_commander.telemetry.case_folder import read_case
 
 from ..model_trial.cases import run
 from ..reasoning.model_server import model_server
+from ..reasoning.scripted import choosing
 from .model.marks import mark_model
 from .model.sources import lab_case
 
@@ -29,7 +32,7 @@ QUICK = ("eks/", "registry/")
 def test_a_recorded_conversation_reaches_the_right_conclusion(address, tmp_path):
     case, folder, calls = lab_case(address), tmp_path / "case", iter(CONVERSATIONS[address])
     case.write(folder)
-    with model_server(lambda sent: ToolUse(**next(calls))) as server:
+    with model_server(choosing(lambda sent: ToolUse(**next(calls)), "no such action")) as server:
         env = server.variables | {"IC_AI_CONTEXT_TOKENS": "200000"}
         result = run("diagnose", folder, "--with-model", "--even-if-confirmed", "--json", env=env)
     said = json.loads(result.stdout)["model"]
