@@ -108,12 +108,16 @@ def reached_from(start: Name, neighbours: Mapping[Name, frozenset[Name]]) -> tup
 def _log_edges(observations: Observations) -> dict[tuple[ServiceName, ServiceName], bool]:
     """Return (caller, callee) for every other service that a service mentions in a warning or an error.
 
-    The value says whether any of those lines names the callee as the target of a call.
+    An alias counts like the name. The value says whether any line names the callee as the target of a call.
     """
     names = {series.service for series in observations.metrics} | {log.service for log in observations.logs}
+    observed = (each for each in observations.topology.services if each.name in names)
+    aliases = {alias: each.name for each in observed for alias in each.aliases}
+    service_of = aliases | {name: name for name in names}
     errors = {(log.service, log.message) for log in observations.logs if log.level in ("WARN", "ERROR", "FATAL")}
     edges: dict[tuple[ServiceName, ServiceName], bool] = {}
     for caller, message in errors:
-        for callee in set(mentioned(message, names)) - {caller}:
-            edges[caller, callee] = edges.get((caller, callee)) or callee.lower() in call_targets(message)
+        for word in mentioned(message, map(ServiceName, service_of)):
+            if (callee := service_of[word]) != caller:
+                edges[caller, callee] = edges.get((caller, callee)) or word.lower() in call_targets(message)
     return edges

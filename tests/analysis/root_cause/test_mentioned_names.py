@@ -10,6 +10,7 @@ from incident_commander.domain.telemetry import Observations, Service, Topology
 from incident_commander.reasoning.investigation.overview import _components
 from incident_commander.telemetry.topology.logged_calls import with_logged_calls
 
+from ...agents.shop import CHECKOUT, DATABASE, Shop, errors
 from ..observations.test_walk import FAILING, found, logged, moved
 
 KINDS = {"console": "edge", "quota": "api", "news": "edge", "feed": "api"}
@@ -75,3 +76,10 @@ def test_the_name_of_well_known_software_is_also_only_a_word() -> None:
     topology = DISCOVERED.updated({"services": (*DISCOVERED.services, redis)})
     assert two_faults(topology, NOTICE.replace("feed", "redis")).topology.callees("quota") == ()
     assert two_faults(topology, "redis.exceptions.OutOfMemoryError").topology.callees("quota") == ("redis",)
+
+
+def test_without_known_calls_a_log_can_name_a_renamed_service_by_its_old_name():
+    seen = Shop().case().observations
+    topology = Topology(services=(Service(name=DATABASE, kind="database", aliases=("old-ledger",)),))
+    renamed = replace(seen, topology=topology, traces=(), logs=errors(CHECKOUT, "could not connect to old-ledger"))
+    assert call_graph(renamed).callees == {CHECKOUT: {DATABASE}}
