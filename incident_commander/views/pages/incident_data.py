@@ -13,6 +13,7 @@ from ...domain.ports import Environment, Environments
 from ...domain.provenance import Provenance
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Snapshot
+from ...domain.telemetry_summary import TelemetrySummary
 from ...paging.silences import moment
 from ...replay.recording import Recording, UnreadableRecording
 from ...response.last_check import last_check
@@ -35,6 +36,7 @@ class IncidentData:
         name: The name that identifies the incident in URLs.
         alerts: The alerts, or a sample if there are very many. `counts` always covers all of them.
         live: The currently connected environment. It is None unless the incident is real.
+        summary: The items of the Investigate tab that the viewer may read. It is None if they were not loaded.
     """
 
     name: str
@@ -45,6 +47,7 @@ class IncidentData:
     checked_at: datetime | None = None
     counts: RuleCounts = field(default_factory=dict)
     live: Environment | None = None
+    summary: TelemetrySummary | None = None
 
     @property
     def is_blind(self) -> bool:
