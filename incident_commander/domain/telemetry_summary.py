@@ -136,6 +136,9 @@ class TelemetrySummary(Value):
         clues: The IDs of the items that a person should look at first, in that order.
         calls, assumed_calls: The calls between services as (caller, callee), and those of them that are only assumed.
         series_read, lines_read: How much telemetry was summarised. `items` may hold only a part of it.
+        queried: The IDs of the items that people have loaded with live queries, the newest first.
+        is_partial: Whether the telemetry has not been summarised, so that there are only the few plots and changes of
+            the diagnosis, and the results of live queries. Missing log lines then say nothing about the logs.
     """
 
     window: Window
@@ -149,6 +152,8 @@ class TelemetrySummary(Value):
     provenance: Provenance | None = None
     series_read: int = 0
     lines_read: int = 0
+    queried: tuple[str, ...] = ()
+    is_partial: bool = False
 
     def item(self, id: str) -> Item | None:
         """Return the item with an ID, or None if there is none."""

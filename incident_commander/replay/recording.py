@@ -8,7 +8,7 @@ import os
 import secrets
 from pathlib import Path
 
-from pydantic import BaseModel, ValidationError
+from pydantic import BaseModel, Field, ValidationError
 
 from ..domain.ballot import Voter
 from ..domain.base import Digest, UtcDatetime, Value
@@ -18,6 +18,7 @@ from ..domain.practice import Baseline, Courses, PracticeRun, TrueCause
 from ..domain.provenance import Provenance
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import MetricTrace
+from ..domain.telemetry_summary import TelemetrySummary
 from ..domain.times import IncidentTimes, incident_times
 from .run_report import RunReport
 from .stand_ins import without_stand_ins
@@ -67,6 +68,7 @@ class Recording(Value):
         public_keys: The voters' public keys, to verify the certificate.
         answer: The real cause, which the agents never saw.
         traces: The metrics that the agents referred to.
+        summary: The telemetry for the Investigate tab. Older recordings have none.
         digest: The SHA-256 digest of all other fields, which is used to detect later changes to the file.
     """
 
@@ -85,6 +87,7 @@ class Recording(Value):
     courses: Courses
     assumptions: tuple[AssumedFigure, ...]
     traces: tuple[MetricTrace, ...] = ()
+    summary: TelemetrySummary | None = Field(default=None, exclude_if=lambda summary: summary is None)
     producers: tuple[Producer, ...]
     digest: Digest = Digest("")
 

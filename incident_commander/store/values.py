@@ -15,8 +15,13 @@ class Values(Repository):
 
     async def get(self, name: str) -> JsonObject | None:
         """Return the object with that name, or None if there is none."""
+        document = await self.document(name)
+        return None if document is None else _OBJECT.validate_json(document)
+
+    async def document(self, name: str) -> str | None:
+        """Return the JSON text of the object with that name, or None if there is none."""
         row = await self._session.get(ValueRow, name)
-        return None if row is None else _OBJECT.validate_json(row.document)
+        return None if row is None else row.document
 
     async def names(self, prefix: str, suffix: str = "") -> list[str]:
         """Return the names with this prefix and suffix. This might scan all names, so avoid calling it often."""
@@ -32,7 +37,11 @@ class Values(Repository):
 
     async def put(self, name: str, value: JsonObject) -> None:
         """Store an object under a name, replacing any existing object with that name."""
-        await self._session.merge(ValueRow(name=name, document=_OBJECT.dump_json(value).decode("utf-8")))
+        await self.put_document(name, _OBJECT.dump_json(value).decode("utf-8"))
+
+    async def put_document(self, name: str, document: str) -> None:
+        """Store the JSON text of an object like `put`."""
+        await self._session.merge(ValueRow(name=name, document=document))
         await self._session.flush()
 
     async def delete(self, name: str) -> None:

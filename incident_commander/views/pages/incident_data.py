@@ -1,7 +1,7 @@
 """Loads the data behind an incident's page from the database, a recording or a backtest."""
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Self
 
@@ -19,6 +19,7 @@ from ...replay.recording import Recording, UnreadableRecording
 from ...response.last_check import last_check
 from ...response.observe import has_telemetry, lacked_telemetry
 from ...response.snapshots import load_snapshot, worth_plotting
+from ...response.summaries.storage import load_summary
 from ...sandbox.topology import load_company
 from ...store import Database
 from ...store.alerts import RuleCounts
@@ -26,6 +27,7 @@ from ...store.incident_list import Group
 from ..alerts import latest_by_fingerprint
 from ..limited import Within, events_within
 from .address import BACKTEST
+from .summaries import completed, summary_within
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,6 +67,11 @@ class IncidentData:
         at_fault = (known.service,) if known else ()
         return tuple(dict.fromkeys((*at_fault, *self.record.incident.services, *(found.affected if found else ()))))
 
+    def with_summary(self, stored: TelemetrySummary | None, within: Within) -> Self:
+        """Return this incident with the summary that a reader of the given services may see."""
+        whole = completed(stored, self.record, self.snapshot)
+        return replace(self, summary=summary_within(whole, self.record.incident, within))
+
     @classmethod
     async def of_stored(
         cls,
@@ -74,6 +81,7 @@ class IncidentData:
         within: Within = None,
         *,
         is_signed_in: bool = False,
+        needs_summary: bool = False,
     ) -> Self:
         """Load a stored incident for a viewer with access to the given services. Raises UnknownIncident."""
         key = IncidentId(name)
@@ -83,8 +91,10 @@ class IncidentData:
             group = await unit.incident_list.group_of(key, await moment(unit, datetime.now(UTC), key))
             alerts, snapshot = await unit.alerts.of_incident(key), await load_snapshot(unit, key)
             checked, counts = await last_check(unit, key), await unit.alerts.counts_by_rule(key)
+            summary = await load_summary(unit, key) if needs_summary else None
         live = await environments.environment(None) if record.incident.traits.own_monitoring else None
-        return cls(name, record, alerts, snapshot, group, checked.at if checked else None, counts, live)
+        data = cls(name, record, alerts, snapshot, group, checked.at if checked else None, counts, live)
+        return data.with_summary(summary, within) if needs_summary else data
 
     @classmethod
     def of_recording(cls, name: str, recording: Recording) -> Self:

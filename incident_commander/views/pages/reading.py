@@ -42,6 +42,7 @@ from .results import period_tab
 from .risks import Risks
 
 _RECENT = 30
+_TABS_WITH_SUMMARY = ("investigate", "now")
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,7 +110,9 @@ class Pages:
             case "other":
                 return OpsView()
 
-    async def incident(self, name: str, within: Within = None, *, is_signed_in: bool = False) -> IncidentData:
+    async def incident(
+        self, name: str, within: Within = None, *, is_signed_in: bool = False, needs_summary: bool = False
+    ) -> IncidentData:
         """Load an incident from the database, a recording or a backtest, for a viewer who may read the services in
         `within`.
 
@@ -117,12 +120,16 @@ class Pages:
             UnknownIncident, UnreadableRecording, UnknownBacktest: There is no incident with this name.
         """
         if name.startswith(RECORDING):
-            return IncidentData.of_recording(name, await self.recordings.open(name.removeprefix(RECORDING)))
+            recording = await self.recordings.open(name.removeprefix(RECORDING))
+            data = IncidentData.of_recording(name, recording)
+            return data.with_summary(recording.summary, None) if needs_summary else data
         if name.startswith(BACKTEST):
             data = await IncidentData.of_backtest(name, self.operations.backtesting.backtests)
-            return replace(data, record=record_within(data.record, within, is_signed_in=is_signed_in))
+            data = replace(data, record=record_within(data.record, within, is_signed_in=is_signed_in))
+            return data.with_summary(None, within) if needs_summary else data
+        database, environments = self.operations.database, self.operations.environments
         return await IncidentData.of_stored(
-            name, self.operations.database, self.operations.environments, within, is_signed_in=is_signed_in
+            name, database, environments, within, is_signed_in=is_signed_in, needs_summary=needs_summary
         )
 
     async def real_incidents(self, *, only_public: bool) -> list[IncidentRow]:
@@ -151,7 +158,12 @@ class Pages:
 
     async def _incident(self, address: Address) -> OpsView:
         try:
-            data = await self.incident(address.incident, address.within, is_signed_in=address.is_signed_in)
+            data = await self.incident(
+                address.incident,
+                address.within,
+                is_signed_in=address.is_signed_in,
+                needs_summary=address.tab in _TABS_WITH_SUMMARY,
+            )
         except (UnknownIncident, UnreadableRecording, UnknownBacktest) as error:
             return OpsView(missing=str(error))
         operations, incident = self.operations, data.record.incident

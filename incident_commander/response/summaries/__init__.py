@@ -1,0 +1,1 @@
+"""Makes, stores and extends the summaries of telemetry that the Investigate tab shows."""

@@ -1,0 +1,81 @@
+"""Stores and loads the summary of an incident's telemetry.
+
+The results of live queries are stored separately, so that a new summary does not replace them. Both values are archived
+with the incident, because their names contain its ID.
+"""
+
+from functools import lru_cache
+
+from ...domain.base import IncidentId
+from ...domain.telemetry_summary import Item, TelemetrySummary
+from ...store import Database, Unit
+
+MAX_QUERIED_ITEMS = 60
+"""The number of results of live queries that an incident keeps. The oldest are dropped first."""
+_CACHED_SUMMARIES = 16
+
+
+async def load_summary(unit: Unit, incident_id: IncidentId) -> TelemetrySummary | None:
+    """Return an incident's summary with the results of live queries, or None if neither is stored.
+
+    The same object is returned until something else is stored, so redrawing a page parses nothing.
+    """
+    return _combined(await unit.values.document(_name(incident_id)), await unit.values.document(_queried(incident_id)))
+
+
+async def load_collected(unit: Unit, incident_id: IncidentId) -> TelemetrySummary | None:
+    """Return an incident's summary without the results of live queries, or None if none is stored."""
+    return _combined(await unit.values.document(_name(incident_id)), None)
+
+
+async def store_summary(database: Database, incident_id: IncidentId, summary: TelemetrySummary) -> None:
+    """Replace an incident's summary, and redraw its page. Raises UnknownIncident."""
+    document = summary.model_dump_json()
+    async with database.write() as unit:
+        await _put(unit, incident_id, _name(incident_id), document)
+
+
+async def store_queried(database: Database, incident_id: IncidentId, found: TelemetrySummary) -> None:
+    """Add the result of a live query to an incident's summary, and redraw its page. Raises UnknownIncident."""
+    async with database.write() as unit:
+        stored = await unit.values.document(_queried(incident_id))
+        earlier = TelemetrySummary.model_validate_json(stored).items if stored else ()
+        new = {each.id for each in found.items}
+        items = (*found.items, *(each for each in earlier if each.id not in new))[:MAX_QUERIED_ITEMS]
+        await _put(unit, incident_id, _queried(incident_id), found.updated({"items": items}).model_dump_json())
+
+
+async def _put(unit: Unit, incident_id: IncidentId, name: str, document: str) -> None:
+    await unit.incidents.update(await unit.incidents.get(incident_id))  # redraws its page
+    await unit.values.put_document(name, document)
+
+
+@lru_cache(maxsize=_CACHED_SUMMARIES)
+def _combined(collected: str | None, queried: str | None) -> TelemetrySummary | None:
+    summary = TelemetrySummary.model_validate_json(collected) if collected else None
+    if not queried:
+        return summary
+    found = TelemetrySummary.model_validate_json(queried)
+    summary = summary or found
+    results = {each.id: each for each in found.items}
+    known = {each.id for each in summary.items}
+    items = (
+        *(_with_result(each, results.get(each.id)) for each in summary.items),
+        *(each for each in found.items if each.id not in known),
+    )
+    return summary.updated({"items": items, "queried": tuple(results)})
+
+
+def _with_result(collected: Item, result: Item | None) -> Item:
+    """Return a query's result for an item that was collected too. It keeps what the diagnosis has found out."""
+    if result is None:
+        return collected
+    return result.updated({name: getattr(collected, name) for name in ("about", "began", "weight")})
+
+
+def _name(incident_id: IncidentId) -> str:
+    return f"summary/{incident_id}"
+
+
+def _queried(incident_id: IncidentId) -> str:
+    return f"{_name(incident_id)}/queried"

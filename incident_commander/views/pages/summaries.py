@@ -1,0 +1,164 @@
+"""Provides the summary of an incident's telemetry for a viewer, also if none was stored."""
+
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+
+from ...domain.base import ServiceName
+from ...domain.findings import Anomaly, Defect
+from ...domain.incident import Incident
+from ...domain.record import IncidentRecord
+from ...domain.telemetry import Gap, MetricTrace, Snapshot, Window
+from ...domain.telemetry_summary import (
+    EventItem,
+    FactItem,
+    Item,
+    MetricItem,
+    ServiceSummary,
+    TelemetrySummary,
+    item_id,
+)
+from ...reasoning.masking import Masks
+from ..limited import Within
+from .address import is_within
+
+_MAX_CLUES = 3
+_MARGIN = timedelta(minutes=5)
+"""The time that the window includes before and after the onset, if nothing else was stored."""
+_HIDDEN_REASON = "not everything could be read from the source"
+_HIDDEN_REMEDY = "ask somebody who has access to all services"
+
+
+def summary_within(summary: TelemetrySummary, incident: Incident, within: Within) -> TelemetrySummary:
+    """Return the part of a summary that a reader of some services may see.
+
+    A reader who sees the incident only because it is public gets the metrics and events of its services, without links.
+    """
+    if within is None:
+        return summary
+    is_guest = not is_within(incident, tuple(within))
+    allowed = {name.lower() for name in incident.established_services if incident.public} if is_guest else set(within)
+
+    def may_read(service: str | None) -> bool:
+        return service is not None and service.lower() in allowed
+
+    def without_others(item: Item) -> Item:
+        if item.about is None or may_read(item.about):
+            return item
+        return item.updated({"about": None, "meaning": ""} if item.kind in ("metric", "log") else {"about": None})
+
+    items = [without_others(each) for each in summary.items if may_read(each.service)]
+    if is_guest:
+        public = (each for each in items if each.kind in ("metric", "event") and each.id not in summary.queried)
+        items = [each.updated({"link": "", "source": ""}) for each in public]
+    shown = {each.id for each in items}
+    # A reason can name any service.
+    gaps = (each.updated({"reason": _HIDDEN_REASON, "remedy": _HIDDEN_REMEDY}) for each in summary.gaps)
+    return summary.updated(
+        {
+            "items": tuple(items),
+            "clues": tuple(each for each in summary.clues if each in shown),
+            "queried": tuple(each for each in summary.queried if each in shown),
+            "services": tuple(each for each in summary.services if may_read(each.name)),
+            "calls": tuple(call for call in summary.calls if all(map(may_read, call))),
+            "assumed_calls": tuple(call for call in summary.assumed_calls if all(map(may_read, call))),
+            "gaps": tuple(dict.fromkeys(gaps)),
+        }
+    )
+
+
+def completed(stored: TelemetrySummary | None, record: IncidentRecord, snapshot: Snapshot) -> TelemetrySummary:
+    """Return the stored summary. If it is missing or partial, add what the snapshot and the diagnosis contain."""
+    if stored is not None and not stored.is_partial:
+        return stored
+    derived = _derived(record, snapshot)
+    if stored is None:
+        return derived
+    items = {each.id: each for each in (*derived.items, *stored.items)}
+    gaps: tuple[Gap, ...] = (*stored.gaps, *derived.gaps)
+    return derived.updated({"items": tuple(items.values()), "queried": stored.queried, "gaps": gaps})
+
+
+def _derived(record: IncidentRecord, snapshot: Snapshot) -> TelemetrySummary:
+    found, onset, masks = record.diagnosis, record.incident.began_at, Masks()
+    events = (
+        EventItem(
+            id=item_id("event", each.service, each.kind, each.reference, each.at.isoformat()),
+            service=each.service,
+            began=each.at,
+            source=each.source,
+            event=each.kind,
+            text=masks.mask(each.summary),
+            reference=masks.mask(each.reference),
+        )
+        for each in snapshot.changes
+    )
+    causes = found.hypotheses if found else ()
+    facts = (_fact(each.defect, each.probability, masks) for each in causes if each.defect)
+    items: dict[str, Item] = {}
+    for item in (*_metrics(snapshot, record.anomalies, masks), *facts, *events):
+        items.setdefault(item.id, item)
+    abnormal = [each for each in items.values() if each.weight and not (each.kind == "metric" and each.alert)]
+    return TelemetrySummary(
+        window=_window(snapshot, onset),
+        onset=onset,
+        items=tuple(items.values()),
+        clues=tuple(each.id for each in sorted(abnormal, key=lambda each: each.kind != "fact")[:_MAX_CLUES]),
+        services=tuple(_services(record, snapshot)),
+        calls=snapshot.calls,
+        gaps=found.shown_gaps if found else (),
+        provenance=snapshot.provenance,
+        is_partial=True,
+    )
+
+
+def _metrics(snapshot: Snapshot, anomalies: tuple[Anomaly, ...], masks: Masks) -> Iterator[MetricItem]:
+    abnormal: dict[tuple[str, str], Anomaly] = {(each.service, each.metric): each for each in anomalies}
+
+    def item(trace: MetricTrace) -> MetricItem:
+        anomaly, name = abnormal.get((trace.service, trace.metric)), masks.mask(trace.metric)
+        return MetricItem(
+            id=item_id("metric", trace.service, trace.metric, ""),
+            service=ServiceName(trace.service),
+            began=anomaly.onset if anomaly else None,
+            weight=anomaly.score if anomaly else 0.0,
+            name=name,
+            trace=trace.updated({"metric": name}),
+        )
+
+    if alert := snapshot.alert:
+        yield item(alert.trace).updated({"alert": masks.mask(alert.name), "threshold": alert.threshold})
+    yield from map(item, (*snapshot.traces, *snapshot.cited))
+
+
+def _fact(defect: Defect, weight: float, masks: Masks) -> FactItem:
+    fact = FactItem(
+        id=item_id("fact", defect.service, defect.check, defect.object),
+        service=defect.service,
+        began=defect.since,
+        weight=weight,
+        origin="cluster",
+        text=masks.mask(defect.what),
+    )
+    if defect.host:
+        return fact.updated({"origin": "host"})
+    return fact.updated({"origin": "account"}) if defect.account else fact
+
+
+def _services(record: IncidentRecord, snapshot: Snapshot) -> Iterator[ServiceSummary]:
+    abnormal = {each.service for each in record.anomalies}
+    called = (name for call in snapshot.calls for name in call)
+    for name in dict.fromkeys((*record.incident.services, *sorted(abnormal), *called)):
+        service = ServiceSummary(name=name, state="unread", is_alerting=name in record.incident.services)
+        if name in abnormal or name in snapshot.measured:
+            service = service.updated({"state": "abnormal" if name in abnormal else "normal", "read": ("metrics",)})
+        yield service
+
+
+def _window(snapshot: Snapshot, onset: datetime) -> Window:
+    """Return the time that the snapshot covers. Its plots may have been extended since its window was read."""
+    traces = (*snapshot.traces, *snapshot.cited, *([snapshot.alert.trace] if snapshot.alert else ()))
+    times = [snapshot.window.start, snapshot.window.end] if snapshot.window else []
+    for each in traces:
+        times += each.start, each.start + timedelta(seconds=each.interval_seconds * (len(each.values) - 1))
+    times = times or [onset - _MARGIN, onset + _MARGIN]
+    return Window(start=min(times), end=max(times))
