@@ -15,6 +15,7 @@ from .telemetry import Gap, MetricTrace, Window
 
 LogTrend = Literal["new", "rising", "stopped", "usual"]
 EventKind = Literal["deploy", "commit", "flag", "config", "scaling", "restart", "host"]
+FactOrigin = Literal["cluster", "account", "host", "traces", "provider", "alerts"]
 ServiceState = Literal["abnormal", "normal", "unread"]
 
 
@@ -45,7 +46,7 @@ class MetricItem(_Item):
 
     Attributes:
         name: The metric with its labels and its instance.
-        before, since: Its median before and since the onset, with the unit. Empty if it has no value in that period.
+        before, since: Its typical value before and since the onset, with the unit. Empty if it has no value then.
         meaning: What the change means in plain words, as a clause that names the service. It may be empty.
         help: The exporter's description of the metric.
         alert: The name of the alert whose rule evaluates this series. Empty for other series.
@@ -105,7 +106,7 @@ class FactItem(_Item):
     """An abnormal state that has no plot, such as a defect in a cluster, a stopped process or a failing operation."""
 
     kind: Literal["fact"] = "fact"
-    origin: Literal["cluster", "account", "host", "traces", "provider"]
+    origin: FactOrigin
     text: str
 
 

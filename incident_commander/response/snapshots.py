@@ -3,11 +3,9 @@
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
-import numpy as np
-
 from ..agents.case import Case
-from ..analysis.anomalies.deviations import clean
 from ..analysis.call_graph import call_graph
+from ..analysis.downsampling import downsampled
 from ..analysis.meaning.metric_kinds import NO_TROUBLE, meaning_of
 from ..domain.alert import Alert
 from ..domain.base import IncidentId
@@ -22,7 +20,6 @@ from ..domain.telemetry import (
     Observations,
     Snapshot,
     Window,
-    from_epoch,
 )
 from ..domain.texts.wording import mentions_metric
 from ..store import Database, Unit
@@ -187,25 +184,7 @@ def _traces(wanted: Iterable[Anomaly | MetricTrace], metrics: Sequence[MetricSer
 
 
 def _sampled(series: MetricSeries) -> MetricTrace | None:
-    """Downsample a series to about POINTS samples.
-
-    From each interval, the value that is farthest from the series' median is kept, so that peaks are preserved.
-    """
-    times, values = clean(series.timestamps, series.values)
-    if times.size < 2:
-        return None
-    interval = max(float(np.median(np.diff(times))), float(times[-1] - times[0]) / POINTS)
-    order = np.argsort(np.abs(values - np.median(values)))
-    places = np.rint((times - times[0]) / interval).astype(int)
-    by_place = dict(zip(places[order].tolist(), values[order].tolist(), strict=True))
-    return MetricTrace(
-        service=series.service,
-        metric=series.metric,
-        unit=series.unit,
-        start=from_epoch(float(times[0])),
-        interval_seconds=interval,
-        values=tuple(by_place.get(place) for place in range(places[-1] + 1)),
-    )
+    return downsampled(series, POINTS)
 
 
 async def _store(database: Database, incident_id: IncidentId, snapshot: Snapshot) -> None:

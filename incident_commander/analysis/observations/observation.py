@@ -1,7 +1,7 @@
 """Defines an observation: one fact about one component that a person can check."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ...domain.base import ServiceName
 from ...domain.findings import Cure
@@ -50,6 +50,7 @@ class Observation:
         line_count: The number of log lines or failed spans that show it.
         is_ongoing: False if its series has since returned to normal.
         advice: What to do about it, if a host's probe shows that.
+        message: One of the log lines or error messages that show it, in full. It is untrusted, and may hold secrets.
     """
 
     kind: str
@@ -65,6 +66,7 @@ class Observation:
     line_count: int = 0
     is_ongoing: bool = True
     advice: Advice | None = None
+    message: str = field(default="", compare=False, repr=False)
 
     @property
     def claim(self) -> str:

@@ -126,14 +126,14 @@ def _said(series: MetricSeries, usual_sentence: str, onset: datetime) -> str:
 def _restart(observed: Observation, series: MetricSeries, onset: datetime) -> MetricChange:
     """Describe a change in a start time, an uptime or a count of restarts. Only some of them mean a restart."""
     said = f"{named(series)} {levels(series, onset)}"
-    if (started := _started_at(series)) is None:
+    if (started := started_at(series)) is None:
         return MetricChange(series, 0.0, observed.since, said, is_minor=True)
     when = "at" if started >= onset.timestamp() - LEAD_SECONDS else "before the onset, at"
     said = f"A process started or restarted {when} {from_epoch(started):%H:%M:%S}: {said}"
     return MetricChange(series, observed.size, observed.since, said)
 
 
-def _started_at(series: MetricSeries) -> float | None:
+def started_at(series: MetricSeries) -> float | None:
     """Return the last start that a series shows: a later start time, one more restart, or an uptime that fell."""
     times, values = series.timestamps, series.values
     if is_date(series):

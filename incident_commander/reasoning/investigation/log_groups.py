@@ -2,10 +2,11 @@
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from ...analysis.logs.patterns import templates_of
+from ...analysis.logs.templates import Template
 from ...domain.base import ServiceName
 from ...domain.telemetry import LogRecord, Observations, Window, from_epoch
 from ...domain.texts.secret_patterns import without_secrets
@@ -42,6 +43,7 @@ class LogGroup:
         expected: The number of lines that the rate outside those bursts predicts since the onset. It is None if the
             component has no earlier line at all, in which case its earlier log may not have been read.
         was_regular: Whether the lines appeared during most of the time before the onset.
+        template: What the lines have in common. `status` is the HTTP status that they share, if they have one.
     """
 
     lines: Sequence[LogRecord]
@@ -49,6 +51,8 @@ class LogGroup:
     earlier: Sequence[LogRecord]
     expected: float | None
     was_regular: bool
+    template: str = ""
+    status: str = ""
 
     @property
     def service(self) -> ServiceName:
@@ -120,16 +124,21 @@ def log_groups(
     seen: Observations, onset: datetime, is_wanted: Callable[[LogRecord], bool] = lambda line: True
 ) -> list[LogGroup]:
     """Return the groups of the wanted lines: those that have risen first, and errors before routine lines."""
-    alike: dict[object, list[LogRecord]] = {}
+    alike: dict[tuple[ServiceName, str, Template, str], list[LogRecord]] = {}
     begins: dict[str, datetime] = {}
     for line, template in sorted(zip(seen.logs, templates_of(seen.logs), strict=True), key=lambda each: each[0].at):
         begins.setdefault(line.service, line.at)
         if is_wanted(line):
-            alike.setdefault((line.service, line.level, template, *_STATUS.findall(line.message)[:1]), []).append(line)
+            status = _STATUS.search(line.message)
+            alike.setdefault((line.service, line.level, template, status[1] if status else ""), []).append(line)
     measured = (from_epoch(each.timestamps[0]) for each in seen.metrics if each.timestamps.size)
     observed = Window(start=min((onset, *begins.values(), *measured)), end=seen.window.end)
+    groups = (
+        replace(_group(lines, begins[service], onset, observed), template=template.text, status=status)
+        for (service, _, template, status), lines in alike.items()
+    )
     return sorted(
-        (_group(lines, begins[lines[0].service], onset, observed) for lines in alike.values()),
+        groups,
         key=lambda each: (not each.has_risen, not each.since, not each.is_bad, each.usual > 0, each.began),
     )
 

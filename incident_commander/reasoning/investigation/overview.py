@@ -89,7 +89,7 @@ def overview_of(observations: Observations, alerting: Mapping[ServiceName, datet
         "defects": {name for cause in reading.defects for name in (cause.service, *cause.affected)},
         "listed under hosts": {each.component for each in on_hosts if not each.is_minor},
         "changed log lines": _owners(routine) - silent,
-        "listed under changes": {each.service for each in seen.changes if each.service and not _is_routine(each)},
+        "listed under changes": {each.service for each in seen.changes if each.service and not is_routine(each)},
         "slight or older changes in metrics": _owners(minor) - _owners(metrics),
     }
     providers = [f"{each.provider} since {each.started_at:%H:%M}: {each.summary}" for each in seen.providers]
@@ -163,7 +163,7 @@ def _watched_metric(labels: Mapping[str, str]) -> str:
 def _components(
     reading: IncidentReading, names: Iterable[ServiceName], states: Mapping[str, Collection[ServiceName]]
 ) -> Iterator[str]:
-    topology, collected = reading.telemetry.topology, _collected(reading)
+    topology, collected = reading.telemetry.topology, collected_by_kind(reading)
     listed = {each.name: each for each in topology.services}
     assumed = {(each.service, each.value) for each in topology.inferred if each.about == "call" and each.is_assumed}
     assumed |= reading.graph.guessed
@@ -188,7 +188,7 @@ def _state(
     return f"no change seen in its {' or '.join(kinds)}" if kinds else "no metrics or logs collected"
 
 
-def _collected(reading: IncidentReading) -> dict[str, set[ServiceName]]:
+def collected_by_kind(reading: IncidentReading) -> dict[str, set[ServiceName]]:
     """Return the components that have each kind of telemetry."""
     seen = reading.telemetry
     return {
@@ -239,7 +239,7 @@ def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
     """Yield the changes, nearest to the onset first. A deployed commit is listed with its deployment."""
 
     def distance(entry: tuple[float, ServiceName | None, Change]) -> float:
-        return abs(entry[0] - onset.timestamp()) * (_ROUTINE_DISTANCE_FACTOR if _is_routine(entry[2]) else 1)
+        return abs(entry[0] - onset.timestamp()) * (_ROUTINE_DISTANCE_FACTOR if is_routine(entry[2]) else 1)
 
     changes = reading.telemetry.changes
     placed = changes_in_effect(changes, reading.names)
@@ -256,13 +256,13 @@ def _changes(reading: IncidentReading, onset: datetime) -> Iterator[str]:
         listed.add(key)
 
 
-def _is_routine(change: Change) -> bool:
+def is_routine(change: Change) -> bool:
     """Return whether a change is a call that failed and so changed nothing, or scaling that nobody asked for."""
     return bool(change.call.error) if change.call else change.kind == "scaling" and not change.author
 
 
 def _unmonitored(reading: IncidentReading) -> Iterator[str]:
-    seen, collected = reading.telemetry, _collected(reading)
+    seen, collected = reading.telemetry, collected_by_kind(reading)
     for what in ("metrics", "logs"):
         if lacking := sorted(reading.names - collected[what]):
             which = some_of(lacking, _MOST_NAMED) if collected[what] else "any component"

@@ -70,6 +70,7 @@ def _observation(similar: Sequence[NewError], timeline: LogTimeline, components:
         is_vague=clearest.reason.is_vague,
         is_placed=bool(clearest.blamed),
         line_count=len(times),
+        message=clearest.group.messages[-1].text,
     )
     host = _external_host(clearest, similar, components)
     return _about_external_host(observation, host, components) if host else observation

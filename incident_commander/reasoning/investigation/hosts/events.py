@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator
+from dataclasses import replace
 
 from ....domain.hosts import Event, FileChange, Permissions, ServiceEvent
 from .facts import HostFact, ReportingHost
@@ -82,4 +83,5 @@ def _fact(
 ) -> HostFact:
     when = f"between {host.time(event.after)} and {host.time(event.at)}" if event.after else host.time(event.at)
     actor = " during an action of Incident Commander," if event.is_by_probe else ""
-    return host.fact(topic, f"{when}{actor} {text}", service, at=event.at, diff=diff, is_minor=is_minor)
+    fact = host.fact(topic, f"{when}{actor} {text}", service, at=event.at, diff=diff, is_minor=is_minor)
+    return replace(fact, undated=f"{actor} {text}".strip())

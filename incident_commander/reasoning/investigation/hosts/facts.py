@@ -19,6 +19,7 @@ class HostFact:
         service: The name on the host of the service or process that it is about, if any.
         at: When it happened. None for a state.
         is_minor: Whether it is usually harmless, so that it is shown only if there is room.
+        undated: The text of an event without its time, for a page that shows the time separately.
     """
 
     component: ServiceName
@@ -28,6 +29,7 @@ class HostFact:
     at: datetime | None = None
     diff: str = ""
     is_minor: bool = False
+    undated: str = ""
 
     def lines(self, max_diff_lines: int, words: Sequence[str] = ()) -> Iterator[str]:
         """Yield the statement and its diff. Each line begins with the component, so a host cannot speak for another."""

@@ -1,0 +1,90 @@
+"""Turns deployments, restarts and other events into the items of a summary."""
+
+import math
+from collections.abc import Iterator
+from datetime import datetime
+
+from ...analysis.root_cause.reading import IncidentReading
+from ...domain.base import ServiceName
+from ...domain.telemetry import Change, from_epoch
+from ...domain.telemetry_summary import EventItem, EventKind, item_id
+from ..investigation.changed_metrics import started_at
+from ..investigation.hosts.sections import notable_facts
+from ..investigation.metric_lines import LEAD_SECONDS
+from ..investigation.overview import is_routine
+from ..masking import Masks
+from .texts import shown
+from .weights import CHANGE_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT
+
+MAX_EVENTS = 60
+_FADE_SECONDS = 1200.0
+"""An event counts e times less for each such time by which it precedes the onset."""
+_KINDS_ON_HOSTS: dict[str, EventKind] = {
+    "service": "restart",
+    "file": "config",
+    "package": "deploy",
+    "firewall": "config",
+}
+
+
+def event_items(reading: IncidentReading, onset: datetime, masks: Masks) -> list[EventItem]:
+    """Return at most `MAX_EVENTS` events, those that are most likely to matter first."""
+    changes = [_change_item(each, onset, masks) for each in reading.telemetry.changes]
+    on_hosts = list(_on_hosts(reading, onset, masks))
+    reported = {each.service for each in on_hosts if each.event == "restart"}
+    restarts = (each for each in _restarts(reading, onset) if each.service not in reported)
+    return sorted((*changes, *on_hosts, *restarts), key=lambda each: -each.weight)[:MAX_EVENTS]
+
+
+def _change_item(change: Change, onset: datetime, masks: Masks) -> EventItem:
+    """Describe a change. Its diff is left out, because some diffs are only for people who are signed in."""
+    weight = SLIGHT_WEIGHT if is_routine(change) else _faded(CHANGE_WEIGHT, change.at, onset)
+    return EventItem(
+        id=item_id("change", change.service, change.at.isoformat(), change.reference),
+        service=change.service,
+        began=change.at,
+        weight=weight,
+        source=change.source,
+        event=change.kind,
+        text=shown(change.summary or change.reference, masks),
+        reference=shown(change.reference, masks),
+    )
+
+
+def _on_hosts(reading: IncidentReading, onset: datetime, masks: Masks) -> Iterator[EventItem]:
+    for fact in notable_facts(reading.telemetry, onset):
+        if fact.at is not None:
+            text = shown(fact.undated or fact.text, masks)
+            yield EventItem(
+                id=item_id("host event", fact.component, fact.at.isoformat(), fact.topic, fact.service),
+                service=fact.component,
+                began=fact.at,
+                weight=SLIGHT_WEIGHT if fact.is_minor else _faded(CHANGE_WEIGHT, fact.at, onset),
+                event=_KINDS_ON_HOSTS.get(fact.topic, "host"),
+                text=text[:1].upper() + text[1:],
+            )
+
+
+def _restarts(reading: IncidentReading, onset: datetime) -> Iterator[EventItem]:
+    """Yield the last restart of each service that a start time, an uptime or a count of restarts shows."""
+    times: dict[ServiceName, datetime] = {}
+    for each in reading.observations:
+        if each.kind == "changed" and each.series is not None and (at := started_at(each.series)) is not None:
+            times.setdefault(each.about, from_epoch(at))
+    for service, at in times.items():
+        yield EventItem(
+            id=item_id("restart", service, f"{at:%Y-%m-%d %H:%M}"),
+            service=service,
+            began=at,
+            weight=_faded(CHANGE_WEIGHT, at, onset),
+            event="restart",
+            text=f"A process of {service} started or restarted",
+        )
+
+
+def _faded(weight: float, at: datetime, onset: datetime) -> float:
+    """Lower the weight of an event that is long past. One that came well after the onset is probably a response."""
+    lead = (onset - at).total_seconds()
+    if lead < -LEAD_SECONDS:
+        return min(weight, ROUTINE_WEIGHT)
+    return max(SLIGHT_WEIGHT, weight * math.exp(-max(0.0, lead - LEAD_SECONDS) / _FADE_SECONDS))

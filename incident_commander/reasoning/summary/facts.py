@@ -1,0 +1,91 @@
+"""Turns abnormal states that have no plot into the items of a summary."""
+
+from collections.abc import Iterator
+from datetime import datetime
+
+from ...analysis.root_cause.reading import IncidentReading
+from ...domain.telemetry import from_epoch
+from ...domain.telemetry_summary import FactItem, FactOrigin, item_id
+from ...domain.texts.wording import as_sentence
+from ..investigation.hosts.sections import notable_facts
+from ..investigation.operations import compared_operations
+from ..masking import Masks
+from .texts import shown
+from .weights import DEFECT_WEIGHT, ERROR_WEIGHT, ROUTINE_WEIGHT
+
+MAX_FACTS = 40
+_ORIGINS: dict[str, FactOrigin] = {"host": "host", "traces": "traces", "alerts": "alerts"}
+"""The origin of an observation of each signal. Observations of metrics and logs belong to other items."""
+
+
+def fact_items(reading: IncidentReading, onset: datetime, masks: Masks) -> list[FactItem]:
+    """Return at most `MAX_FACTS` facts, the most telling first."""
+    observed = list(_observed(reading, masks))
+    described = {each.service for each in observed if each.origin == "host"}
+    on_hosts = (each for each in _on_hosts(reading, onset, masks) if each.service not in described)
+    others = (*_defects(reading, masks), *_operations(reading, onset, masks), *_providers(reading, masks))
+    return sorted((*observed, *on_hosts, *others), key=lambda each: -each.weight)[:MAX_FACTS]
+
+
+def _observed(reading: IncidentReading, masks: Masks) -> Iterator[FactItem]:
+    for each in reading.observations:
+        if each.signal in _ORIGINS and each.series is None:
+            yield FactItem(
+                id=item_id("observation", each.source, each.about, each.signal, each.kind),
+                service=each.source,
+                about=each.about if each.about != each.source else None,
+                began=from_epoch(each.since),
+                weight=min(1.0, each.strength),
+                origin=_ORIGINS[each.signal],
+                text=shown(each.sentence, masks),
+            )
+
+
+def _on_hosts(reading: IncidentReading, onset: datetime, masks: Masks) -> Iterator[FactItem]:
+    for fact in notable_facts(reading.telemetry, onset):
+        if fact.at is None:
+            text = shown(as_sentence(fact.text), masks)
+            yield FactItem(
+                id=item_id("host state", fact.component, fact.topic, "".join(filter(str.isalpha, text))),
+                service=fact.component,
+                weight=ROUTINE_WEIGHT,
+                origin="host",
+                text=text,
+            )
+
+
+def _defects(reading: IncidentReading, masks: Masks) -> Iterator[FactItem]:
+    for defect in (each.stored for each in reading.defects):
+        is_related = not reading.alerted.isdisjoint((defect.service, *defect.affected))
+        yield FactItem(
+            id=item_id("defect", defect.service, defect.check, defect.object),
+            service=defect.service,
+            began=defect.since,
+            weight=DEFECT_WEIGHT if is_related else ROUTINE_WEIGHT,
+            origin="account" if defect.account else "cluster",
+            text=shown(defect.what, masks),
+        )
+
+
+def _operations(reading: IncidentReading, onset: datetime, masks: Masks) -> Iterator[FactItem]:
+    for each in compared_operations(reading.telemetry.traces, onset):
+        if each.is_worse:
+            yield FactItem(
+                id=item_id("operation", each.service, shown(each.name, Masks())),
+                service=each.service,
+                weight=ERROR_WEIGHT,
+                origin="traces",
+                text=shown(each.sentence.removeprefix(f"{each.service}: "), masks),
+            )
+
+
+def _providers(reading: IncidentReading, masks: Masks) -> Iterator[FactItem]:
+    for each in reading.telemetry.providers:
+        yield FactItem(
+            id=item_id("provider", each.provider, each.started_at.isoformat()),
+            service=None,
+            began=each.started_at,
+            weight=ERROR_WEIGHT,
+            origin="provider",
+            text=shown(f"{each.provider} reports an incident: {each.summary}", masks),
+        )

@@ -1,0 +1,146 @@
+"""Turns time series into the items of a summary."""
+
+from collections.abc import Iterator
+from datetime import datetime
+from itertools import islice
+
+import numpy as np
+
+from ...analysis.anomalies.deviations import clean
+from ...analysis.downsampling import downsampled
+from ...analysis.observations import Observation
+from ...analysis.root_cause.reading import IncidentReading
+from ...domain.telemetry import AlertSignal, FloatArray, MetricSeries, MetricTrace, from_epoch
+from ...domain.telemetry_summary import MetricItem, item_id
+from ...domain.texts.secret_patterns import redacted
+from ..investigation.changed_metrics import MetricChange, metric_changes
+from ..investigation.metric_lines import family_of, importance_of, is_date, named, value_text
+from ..investigation.telemetry_tools import in_turns
+from ..masking import Masks
+from .texts import shown
+from .weights import METRIC_WEIGHT, SLIGHT_WEIGHT, explained_by
+
+MAX_ALERTS, MAX_CHANGED, MAX_UNCHANGED = 4, 80, 200
+"""How many series of each sort a summary holds. People can load any other series from its source."""
+POINTS, POINTS_OF_UNCHANGED = 120, 40
+_SIGNIFICANT_DIGITS = 4
+"""A plot cannot show more, and further digits would triple the size of a summary."""
+_FAIR_SHARE = 4
+"""The number of series that a service gets before all other services have had their turn."""
+_INTERVAL_OF_ONE_SAMPLE_SECONDS = 60.0
+
+
+def metric_items(reading: IncidentReading, onset: datetime, masks: Masks) -> Iterator[MetricItem]:
+    """Yield the alerts' series, then the series that changed, and then a fair selection of the others."""
+    seen = reading.telemetry
+    of_alerts = (_alert_item(each.alert, each.onset, onset, masks) for each in reading.alerts)
+    yield from islice(filter(None, of_alerts), MAX_ALERTS)
+
+    strongest = {each.series: each for each in reversed(reading.observations) if each.series is not None}
+    changes = metric_changes(reading, onset)
+    changes.sort(key=lambda each: -_weight(each, strongest.get(each.series)))
+    changes = in_turns(changes, lambda each: each.series.service, _FAIR_SHARE)[:MAX_CHANGED]
+    yield from filter(None, (_changed_item(each, strongest.get(each.series), onset, masks) for each in changes))
+
+    changed = {each.series for each in changes}
+    for series in _others(seen.metrics, (*seen.discovered, *seen.instances, *seen.constant), changed, onset):
+        if item := metric_item(series, onset, masks, POINTS_OF_UNCHANGED):
+            yield item
+
+
+def metric_item(
+    series: MetricSeries, onset: datetime, masks: Masks | None = None, points: int = POINTS
+) -> MetricItem | None:
+    """Return a series as an item without a weight, or None if it has no valid sample."""
+    times, values = clean(series.timestamps, series.values)
+    if not times.size:
+        return None
+    masks = masks or Masks()
+    trace = downsampled(series, points) or _single_sample(series, float(times[0]), float(values[0]))
+    exact = {"metric": shown(series.metric, masks)}
+    rounded = {"values": tuple(map(_rounded, trace.values))}
+    is_before = times < onset.timestamp()
+    return MetricItem(
+        id=item_id("metric", series.service, redacted(named(series))),
+        service=series.service or None,
+        source=series.source,
+        name=shown(named(series), masks),
+        trace=trace.updated(exact if _needs_all_digits(values) else exact | rounded),
+        before=_level(values[is_before], series),
+        since=_level(_later_half(values[~is_before]), series),
+        help=shown(series.help, masks),
+    )
+
+
+def _alert_item(alert: AlertSignal, began: float | None, onset: datetime, masks: Masks) -> MetricItem | None:
+    item = metric_item(alert.series, onset, masks) if alert.series else None
+    if item is None:
+        return None
+    return item.updated(
+        {
+            "id": item_id("alert", alert.key),
+            "service": alert.service or item.service,
+            "began": alert.fired_at if began is None else from_epoch(began),
+            "alert": shown(alert.name, masks),
+            "threshold": alert.threshold,
+        }
+    )
+
+
+def _changed_item(
+    change: MetricChange, observed: Observation | None, onset: datetime, masks: Masks
+) -> MetricItem | None:
+    item = metric_item(change.series, onset, masks)
+    if item is None:
+        return None
+    explanation = explained_by(observed, masks) if observed and not change.is_minor else {}
+    return item.updated({**explanation, "began": from_epoch(change.since), "weight": _weight(change, observed)})
+
+
+def _weight(change: MetricChange, observed: Observation | None) -> float:
+    if change.is_minor:
+        return SLIGHT_WEIGHT
+    strength = min(1.0, observed.strength) if observed else 0.0
+    return max(strength, METRIC_WEIGHT * change.size, 2 * SLIGHT_WEIGHT)
+
+
+def _others(
+    standard: tuple[MetricSeries, ...], detailed: tuple[MetricSeries, ...], changed: set[MetricSeries], onset: datetime
+) -> list[MetricSeries]:
+    """Return the standard series, and then the detailed ones that moved most, with a fair share for each service."""
+    candidates = [each for each in detailed if each.values.size and each not in changed]
+    candidates.sort(key=lambda each: -importance_of(each, onset))
+    ordered = [*(each for each in standard if each not in changed), *in_turns(candidates, family_of, 1)]
+    return in_turns(ordered, lambda each: each.service, _FAIR_SHARE)[:MAX_UNCHANGED]
+
+
+def _single_sample(series: MetricSeries, at: float, value: float) -> MetricTrace:
+    return MetricTrace(
+        service=series.service,
+        metric=series.metric,
+        unit=series.unit,
+        start=from_epoch(at),
+        interval_seconds=_INTERVAL_OF_ONE_SAMPLE_SECONDS,
+        values=(value,),
+    )
+
+
+def _needs_all_digits(values: FloatArray) -> bool:
+    """Return whether rounding would flatten a series, because it varies very little in relation to its level."""
+    return 0 < np.ptp(values) < np.abs(values).max() * 10 ** (2 - _SIGNIFICANT_DIGITS)
+
+
+def _rounded(value: float | None) -> float | None:
+    return None if value is None else float(f"{value:.{_SIGNIFICANT_DIGITS}g}")
+
+
+def _later_half(values: FloatArray) -> FloatArray:
+    """Leave out the first values after the onset, because a rate takes minutes to reach its new level."""
+    return values[values.size // 2 :]
+
+
+def _level(values: FloatArray, series: MetricSeries) -> str:
+    if not values.size:
+        return ""
+    text = value_text(float(np.sort(values)[values.size // 2]), series)
+    return f"{text} UTC" if is_date(series) and ":" in text else text

@@ -1,0 +1,104 @@
+"""Makes the summary of an incident's telemetry."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
+
+from ...analysis.root_cause.reading import IncidentReading
+from ...domain.base import ServiceName
+from ...domain.findings import Diagnosis
+from ...domain.telemetry import Observations
+from ...domain.telemetry_summary import Item, ServiceState, ServiceSummary, TelemetrySummary
+from ..investigation.coverage import true_gaps
+from ..investigation.onset import estimated_onset
+from ..investigation.overview import collected_by_kind
+from ..masking import Masks
+from .clues import ranked_clues
+from .events import event_items
+from .facts import fact_items
+from .logs import counted_by_source, log_items
+from .metrics import metric_items
+from .texts import shown
+from .weights import ROUTINE_WEIGHT
+
+MAX_SERVICES, MAX_CALLS = 200, 400
+
+
+def summarise(
+    observations: Observations, alerting: Mapping[ServiceName, datetime], diagnosis: Diagnosis | None
+) -> TelemetrySummary:
+    """Summarise all that was read. This takes about as long as a diagnosis, so the server runs it in a worker process.
+
+    Args:
+        alerting: The time at which each service began to alert.
+        diagnosis: The diagnosis of the same incident. It affects only the order of the clues.
+    """
+    reading, masks = IncidentReading(observations, alerting), Masks()
+    seen, onset = reading.telemetry, estimated_onset(reading)
+    items = _in_order(
+        *metric_items(reading, onset, masks),
+        *log_items(seen, onset, masks, observations=reading.observations),
+        *counted_by_source(seen.log_summaries, masks),
+        *event_items(reading, onset, masks),
+        *fact_items(reading, onset, masks),
+    )
+    services = sorted(_services(reading, items), key=_importance)[:MAX_SERVICES]
+    calls = _calls(reading, services)
+    gaps = (each for each in true_gaps(seen) if each.signal != "impact")
+    return TelemetrySummary(
+        window=seen.window,
+        onset=onset,
+        items=items,
+        clues=tuple(each.id for each in ranked_clues(items, diagnosis)),
+        services=tuple(services),
+        calls=calls,
+        assumed_calls=_assumed(reading, calls),
+        gaps=tuple(each.updated({"reason": shown(each.reason, masks)}) for each in gaps),
+        provenance=seen.provenance,
+        series_read=sum(map(len, (seen.metrics, seen.discovered, seen.instances, seen.constant))),
+        lines_read=len(seen.logs),
+    )
+
+
+def _in_order(*items: Item) -> tuple[Item, ...]:
+    """Put the alerts' metrics first and the others in order of weight. Of items with the same ID, keep the first."""
+    distinct: dict[str, Item] = {}
+    for item in sorted(items, key=lambda each: (not (each.kind == "metric" and each.alert), -each.weight)):
+        distinct.setdefault(item.id, item)
+    return tuple(distinct.values())
+
+
+def _services(reading: IncidentReading, items: Sequence[Item]) -> Iterator[ServiceSummary]:
+    """Yield the state of each service. An event alone does not make a service abnormal, nor does a slight change."""
+    collected = collected_by_kind(reading)
+    telling = [each for each in items if each.weight >= ROUTINE_WEIGHT and each.kind != "event"]
+    abnormal = {name for each in telling for name in (each.service, each.about)} | reading.alerted
+    named = (name for each in items for name in (each.service, each.about))
+    for name in filter(None, {*reading.names, *reading.alerted, *named}):
+        read = tuple(kind for kind, having in collected.items() if name in having)
+        calm: ServiceState = "normal" if read else "unread"
+        yield ServiceSummary(
+            name=name,
+            state="abnormal" if name in abnormal else calm,
+            read=read,
+            is_alerting=name in reading.alerted,
+            is_machine=name in reading.components.machines,
+        )
+
+
+def _importance(service: ServiceSummary) -> tuple[bool, bool, str]:
+    return not service.is_alerting, service.state != "abnormal", service.name
+
+
+def _calls(reading: IncidentReading, services: Sequence[ServiceSummary]) -> tuple[tuple[ServiceName, ServiceName], ...]:
+    """Return the calls between the given services, starting with those of the first services."""
+    known = {each.name for each in services}
+    calls = ((each.name, callee) for each in services for callee in sorted(reading.graph.callees.get(each.name, ())))
+    return tuple(call for call in calls if call[1] in known)[:MAX_CALLS]
+
+
+def _assumed(
+    reading: IncidentReading, calls: Sequence[tuple[ServiceName, ServiceName]]
+) -> tuple[tuple[ServiceName, ServiceName], ...]:
+    inferred = reading.telemetry.topology.inferred
+    assumed = {(each.service, each.value) for each in inferred if each.about == "call" and each.is_assumed}
+    return tuple(call for call in calls if call in assumed or call in reading.graph.guessed)

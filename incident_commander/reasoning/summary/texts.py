@@ -1,0 +1,16 @@
+"""Prepares untrusted text for a summary."""
+
+from ..masking import Masks
+
+MAX_TEXT_LENGTH = 600
+"""The length at which a text is cut, so that one payload in a log line cannot fill the summary."""
+
+
+def shown(text: str, masks: Masks) -> str:
+    """Return a text on one line, with its secrets and personal data masked.
+
+    It is masked before it is cut, because a part of a secret would not be recognised.
+    """
+    printable = "".join(each if each.isprintable() else " " for each in masks.hide(text)[: 2 * MAX_TEXT_LENGTH])
+    line = " ".join(printable.split())
+    return line if len(line) <= MAX_TEXT_LENGTH else f"{line[:MAX_TEXT_LENGTH]}…"
