@@ -23,7 +23,7 @@ def main() -> None:
         parser.error(f"unrecognized arguments: {' '.join(rest)}")
     if asked.command == "list":
         return _list()
-    if asked.command in ("pack", "replay", "discover", "score"):
+    if asked.command in ("pack", "replay", "discover", "score", "clues"):
         from .replay_commands import run  # imports the product, which the other commands do not need
 
         return run(asked)
@@ -107,10 +107,11 @@ def _parser() -> argparse.ArgumentParser:
     discover.add_argument("--diagnose", action="store_true", help="also merge incidents that have the same cause")
     score = commands.add_parser("score", help="score the diagnosis")
     score.add_argument("--first-contact", action="store_true", help="score a new system, and store the result")
-    for scoring in (discover, score):
+    clues = commands.add_parser("clues", help="score the clues of the Investigate tab on inconclusive incidents")
+    for scoring in (discover, score, clues):
         scoring.add_argument("systems", nargs="*", metavar="system", help="default: all that may be scored")
         scoring.add_argument("--brief", action="store_true", help="leave out the result of each scenario")
-    for reading in (replay, discover, score):
+    for reading in (replay, discover, score, clues):
         reading.add_argument("--raw", action="store_true", help="use this machine's runs and trials, not the archive")
     model = commands.add_parser("model", help="measure a language model's investigation on lab incidents")
     actions = model.add_subparsers(dest="action", required=True)

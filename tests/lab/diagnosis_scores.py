@@ -122,6 +122,13 @@ def has_words(explanation: str, fault: Fault) -> bool:
     return all(any(phrase.lower() in explanation.lower() for phrase in group) for group in fault.words)
 
 
+def standing_answers(fault: Json, replayed: Replayed) -> list[Answer]:
+    """Return each incident's last answer while a fault was on. Incidents that were merged by then are left out."""
+    during = (each for each in replayed.answers if fault["on"] <= each.at <= fault["off"])
+    merged = {each.incident.id for each in replayed.incidents if (at := merged_at(each)) and at <= fault["off"]}
+    return list({each.incident: each for each in during if each.incident not in merged}.values())
+
+
 def action_text(action: Action) -> str:
     return f"{action.name} {action.target}"
 
@@ -155,9 +162,7 @@ def _score_fault(own: Json, played: Sequence[Json], system: System, replayed: Re
         return _grade(answer, system.faults[own["name"]], system) if answer else _WRONG
 
     during = [each for each in replayed.answers if own["on"] <= each.at <= own["off"]]
-    merged = {each.incident.id for each in replayed.incidents if (at := merged_at(each)) and at <= own["off"]}
-    standing = {each.incident: each for each in during if each.incident not in merged}.values()
-    last = max(standing, key=lambda each: (grade(each), is_confident(each)), default=None)
+    last = max(standing_answers(own, replayed), key=lambda each: (grade(each), is_confident(each)), default=None)
     first = max((each for each in during if each.at == during[0].at), key=grade, default=None)
     recovery = [each for each in replayed.answers if each.at > own["off"] and _blamable(played, each.at) == [own]]
     courses = [[grade(each) for each in (*during, *recovery) if each.incident == one] for one in _incidents(during)]

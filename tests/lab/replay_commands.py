@@ -10,9 +10,10 @@ from .replay import replay
 
 
 def run(asked: argparse.Namespace) -> None:
-    """Run `pack`, `replay`, `discover` or `score`."""
+    """Run `pack`, `replay`, `discover`, `score` or `clues`."""
+    commands = {"pack": _pack, "replay": _replay, "discover": _discover, "score": _score, "clues": _clues}
     try:
-        print({"pack": _pack, "replay": _replay, "discover": _discover, "score": _score}[asked.command](asked))
+        print(commands[asked.command](asked))
     except (archive.CannotPack, scoring.NotScored) as error:
         raise SystemExit(str(error)) from error
 
@@ -56,11 +57,7 @@ def _score(asked: argparse.Namespace) -> str:
     if asked.first_contact and (len(asked.systems) != 1 or asked.raw):
         raise SystemExit("--first-contact takes the packed recordings of exactly one system.")
     _check_names(asked.systems)
-
-    def is_ready(system: System) -> bool:
-        return scoring.may_diagnose(system) and bool(archive.scenarios(system, asked.raw))
-
-    chosen = asked.systems or [name for name in systems.names() if is_ready(systems.named(name))]
+    chosen = asked.systems or [name for name in systems.names() if _is_ready(systems.named(name), asked.raw)]
     unscored = [] if asked.systems else [name for name in systems.names() if name not in chosen]
     scores = [
         scoring.score_first_contact(system) if asked.first_contact else scoring.score(system, asked.raw)
@@ -69,6 +66,17 @@ def _score(asked: argparse.Namespace) -> str:
     if asked.json:
         return json.dumps({"systems": scores, "unscored": unscored}, indent=2)
     return reports.scores_text(scores, unscored, details=not asked.brief)
+
+
+def _clues(asked: argparse.Namespace) -> str:
+    _check_names(asked.systems)
+    chosen = asked.systems or [name for name in systems.names() if _is_ready(systems.named(name), asked.raw)]
+    scores = [scoring.clues(systems.named(name), asked.raw) for name in chosen]
+    return json.dumps({"systems": scores}, indent=2) if asked.json else reports.clues_text(scores, not asked.brief)
+
+
+def _is_ready(system: System, raw: bool) -> bool:
+    return scoring.may_diagnose(system) and bool(archive.scenarios(system, raw))
 
 
 def _check_names(names: list[str]) -> None:

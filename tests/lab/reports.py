@@ -61,6 +61,25 @@ def discovery_text(scores: Sequence[Json], details: bool) -> str:
     return "\n\n".join((*listed, table(_DISCOVERY_HEADINGS, rows)))
 
 
+def clues_text(scores: Sequence[Json], details: bool) -> str:
+    """Show how often an early clue is about a faulty component. With `details`, list each fault too."""
+
+    def row(name: str, faults: Sequence[Json]) -> tuple[str, ...]:
+        ranks = [each["rank"] for each in faults]
+        return name, str(len(ranks)), str(ranks.count(1)), str(len(ranks) - ranks.count(None))
+
+    rows = [row(each["system"], each["faults"]) for each in scores]
+    rows.append(row("all", [fault for each in scores for fault in each["faults"]]))
+    lines = [
+        f"{each['system']}/{fault['scenario']}: {fault['fault']}: {'found' if fault['rank'] else 'MISSED'} "
+        f"in {', '.join(map(str, fault['subjects'])) or 'no clues'}"
+        for each in scores
+        for fault in each["faults"]
+    ]
+    headings = ("system", "inconclusive faults", "first clue is right", "one of three is right")
+    return "\n".join((*(lines if details else ()), table(headings, rows)))
+
+
 def replay_text(system: System, replayed: Replayed) -> str:
     """Show the graph, and each incident with its alerts and answers. Times count from the first fault."""
     zero = replayed.recording.onset

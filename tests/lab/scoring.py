@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from . import archive, systems
+from .clue_scores import score_clues
 from .description import System
 from .diagnosis_scores import score_diagnoses
 from .discovery_scores import score_discovery
@@ -89,6 +90,14 @@ def discover(system: System, raw: bool = False, diagnose: bool = False) -> Json:
         require_first_contact(system)
     results = _for_each(system, raw, partial(score_discovery, load=partial(archive.load, raw=raw)), diagnose)
     return {"system": system.name, "totals": discovery_totals(results), "scenarios": results}
+
+
+def clues(system: System, raw: bool = False) -> Json:
+    """Return the first clues of each fault for which the built-in checks find no cause."""
+    require_first_contact(system)
+    results = _for_each(system, raw, score_clues, diagnose=True)
+    faults = [{"scenario": each["scenario"], **fault} for each in results for fault in each["faults"]]
+    return {"system": system.name, "faults": faults}
 
 
 def discovery_totals(results: Sequence[Json]) -> Json:
@@ -168,7 +177,8 @@ def _one(system: System | str, raw: bool, judge: Callable[[System, Replayed], T]
     """Score one recording. Another process receives the system's name, because its steps cannot be pickled."""
     system = systems.named(system) if isinstance(system, str) else system
     try:
-        return asdict(judge(system, asyncio.run(replay(system, archive.load(system, name, raw), diagnose=diagnose))))
+        recording = archive.load(system, name, raw)
+        return asdict(judge(system, asyncio.run(replay(system, recording, diagnose=diagnose, keep_cases=diagnose))))
     except Exception as error:
         error.add_note(f"This happened in the scenario {name} of {system.name}.")
         raise

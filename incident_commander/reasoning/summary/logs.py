@@ -18,7 +18,7 @@ from .weights import ERROR_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT, explained_by
 MAX_PATTERNS = 150
 MAX_LINES, MAX_USUAL_LINES = 6, 3
 """The number of real lines that are kept of a pattern that changed, and of one that did not."""
-BUCKETS = 60
+BUCKETS = 90
 _FAIR_SHARE = 5
 """The number of patterns that a service gets before all other services have had their turn."""
 _MUCH_MORE = 2

@@ -1,12 +1,13 @@
 """Makes the summary of an incident's telemetry."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from datetime import datetime
+from dataclasses import replace
+from datetime import datetime, timedelta
 
 from ...analysis.root_cause.reading import IncidentReading
 from ...domain.base import ServiceName
 from ...domain.findings import Diagnosis
-from ...domain.telemetry import Observations
+from ...domain.telemetry import Observations, Window, from_epoch
 from ...domain.telemetry_summary import Item, ServiceState, ServiceSummary, TelemetrySummary
 from ..investigation.coverage import true_gaps
 from ..investigation.onset import estimated_onset
@@ -21,6 +22,7 @@ from .texts import shown
 from .weights import ROUTINE_WEIGHT
 
 MAX_SERVICES, MAX_CALLS = 200, 400
+_MIN_BASELINE = timedelta(minutes=5)
 
 
 def summarise(
@@ -33,7 +35,8 @@ def summarise(
         diagnosis: The diagnosis of the same incident. It affects only the order of the clues.
     """
     reading, masks = IncidentReading(observations, alerting), Masks()
-    seen, onset = reading.telemetry, estimated_onset(reading)
+    onset = estimated_onset(reading)
+    seen = replace(reading.telemetry, window=_window_with_data(reading.telemetry, onset))
     items = _in_order(
         *metric_items(reading, onset, masks),
         *log_items(seen, onset, masks, observations=reading.observations),
@@ -57,6 +60,15 @@ def summarise(
         series_read=sum(map(len, (seen.metrics, seen.discovered, seen.instances, seen.constant))),
         lines_read=len(seen.logs),
     )
+
+
+def _window_with_data(seen: Observations, onset: datetime) -> Window:
+    """Leave out the start of the window if nothing was recorded then, as in a system that was started recently."""
+    series = (*seen.metrics, *seen.discovered, *(each.series for each in seen.alerts if each.series))
+    first_samples = (from_epoch(float(each.timestamps[0])) for each in series if each.timestamps.size)
+    first_entries = (min(each.at for each in entries) for entries in (seen.changes, seen.logs) if entries)
+    first = min((onset - _MIN_BASELINE, *first_samples, *first_entries))
+    return Window(start=max(seen.window.start, first), end=seen.window.end)
 
 
 def _in_order(*items: Item) -> tuple[Item, ...]:
