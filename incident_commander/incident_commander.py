@@ -34,7 +34,7 @@ THREAD_SWITCH_SECONDS = 0.001
 allow_many_connections()
 settings = with_reflex_addresses(Settings())
 configure_logs(settings)
-commander = build(settings)
+commander = build(settings, summarises=True)
 app = app_of(commander.api, settings, shortcut_of(commander.api).before)
 
 

@@ -38,7 +38,7 @@ def worker(
     if problem := port_problem(settings.host, settings.port):
         fail(problem, 1)
     allow_many_connections()
-    commander = build(settings)
+    commander = build(settings, summarises=True)
     config = uvicorn.Config(
         BehindProxy(commander.api, settings),
         settings.host,

@@ -31,6 +31,7 @@ def build(
     settings: Settings,
     *,
     awaited: bool = False,
+    summarises: bool = False,
     assumptions: Assumptions | None = None,
     services: Company | None = None,
     sns: Sns | None = None,
@@ -43,6 +44,7 @@ def build(
     Args:
         awaited: Whether someone is waiting for the scores of practice runs. If true, the scores are computed
             immediately rather than when the machine is idle.
+        summarises: Whether to summarise each incident's telemetry for the Investigate tab. Only a server needs that.
         assumptions: The assumed figures of the simulated practice company. If None, the bundled figures are used.
         services: The services of the practice company. If None, they are read from the company's file.
         sns: The client for SNS certificates and subscription confirmations. If None, the real Amazon SNS is used.
@@ -85,9 +87,10 @@ def build(
         lifecycle=response.lifecycle,
         dispatcher=response.dispatcher,
         follow_up=response.follow_up,
+        summariser=response.summariser if summarises else None,
         manual=operations.manual,
         operations=operations,
-        recorder=Recorder(base.database, environments.company, operations, base.voters.public_keys),
+        recorder=Recorder(base.database, environments.company, operations, response.stages, base.voters.public_keys),
         analysts=base.analysts,
         judges=base.judges,
         voters=base.voters,

@@ -24,6 +24,7 @@ from ..response.people.permission import Permission
 from ..response.slack.questions import SlackAsking
 from ..response.spreading.dispatcher import Dispatcher
 from ..response.stages import Stages
+from ..response.summaries.summariser import Summariser
 from ..response.voting import Voters
 from ..response.workers import Workers
 from ..risks.scan import Scanner
@@ -41,7 +42,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Commander:
-    """The services of one process, built but not started."""
+    """The services of one process, built but not started.
+
+    `summariser` is None if nobody will look at the pages of this process's incidents.
+    """
 
     settings: Settings
     database: Database
@@ -52,6 +56,7 @@ class Commander:
     lifecycle: Lifecycle
     dispatcher: Dispatcher
     follow_up: FollowUp
+    summariser: Summariser | None
     manual: ManualControl
     operations: Operations
     recorder: Recorder

@@ -71,6 +71,8 @@ async def running(commander: Commander, *, wait: bool = True) -> AsyncIterator[C
             lambda: commander.notifications.reload(lambda: leadership.leads),
         ]
         stack.callback(commander.model.close)
+        if commander.summariser is not None:
+            jobs.append(commander.summariser.run)
         if commander.queues is not None:
             stack.callback(commander.queues.close)
             jobs.append(commander.queues.run)

@@ -31,6 +31,7 @@ from ..response.recheck import Recheck
 from ..response.same_cause import SameCause
 from ..response.spreading.dispatcher import Dispatcher
 from ..response.stages import Stages
+from ..response.summaries.summariser import Summariser
 from ..response.trust import Trust
 from ..response.workflows.queue import InvestigationQueue
 from ..store import workflow_url
@@ -52,6 +53,7 @@ class Response:
     lifecycle: Lifecycle
     dispatcher: Dispatcher
     follow_up: FollowUp
+    summariser: Summariser
     memory: LocalMemory
     learning: Learning
     assessor: Assessor
@@ -74,7 +76,8 @@ def build_response(base: Foundation, environments: AllEnvironments, models: Mode
     waiting = InvestigationQueue(settings.concurrent_investigations, lambda: intake.in_storm)
     dispatcher = Dispatcher(database, workflows, waiting)
     stages = _stages(base, environments, models, intake, assessor, memory, learning)
-    stages = replace(stages, read_elsewhere=dispatcher.read)
+    summariser = Summariser(database, is_busy=lambda: len(waiting) > 0)
+    stages = replace(stages, read_elsewhere=dispatcher.read, summarise=summariser.request)
     drive = PracticeDriver(database, environments.company).drive
     lifecycle = Lifecycle(database, environments, stages, drive, workflows, waiting, partial(paced, database))
     proposals = ProposalRequests(
@@ -83,7 +86,9 @@ def build_response(base: Foundation, environments: AllEnvironments, models: Mode
     recheck = Recheck(stages, environments)
     follow_up = FollowUp(database, lifecycle.take_turn, changed=recheck.change, update_proposals=proposals.update)
     queues = consumers(settings, intake)
-    return Response(intake, queues, stages, lifecycle, dispatcher, follow_up, memory, learning, assessor, exports)
+    return Response(
+        intake, queues, stages, lifecycle, dispatcher, follow_up, summariser, memory, learning, assessor, exports
+    )
 
 
 def _stages(

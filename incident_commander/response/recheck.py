@@ -74,6 +74,7 @@ class Recheck:
             return "The current state could not be compared with the last investigation."
         if not change:
             await renew_snapshot(database, record, case, environment)
+            self.stages.summarise(case, last.diagnosis)
             await note_check(database, incident_id, now)
         return change
 

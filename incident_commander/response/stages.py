@@ -80,6 +80,7 @@ class Stages:
             investigations.
         learning: Provides the weights for diagnosing real incidents. If None, the default weights are used.
         read_elsewhere: Has another worker read and diagnose an incident, if the incident holds a slot of that worker.
+        summarise: Requests the summary of a case for the Investigate tab, without waiting for it.
     """
 
     database: Database
@@ -101,6 +102,7 @@ class Stages:
     configuration: str = ""
     learning: Learning | None = None
     read_elsewhere: Read = no_reading
+    summarise: Callable[[Case, Diagnosis | None], None] = lambda case, diagnosis: None
 
     @property
     def advisor(self) -> AiAdvisor | None:
@@ -149,6 +151,7 @@ class Stages:
             diagnosed, seen = found, context.findings.detection_evidence
             await self._ask_ai(context, lambda advisor: advisor.on_causes(case, diagnosed, seen))
         await take_snapshot(self.database, context.findings, found, case.observations)
+        self.summarise(case, found)
         context.set_verdict(found.verdict)
         await context.note("diagnosis.made", "diagnosis", found)
         if not context.environment.traits.followed_up:
@@ -410,6 +413,7 @@ class Stages:
         case = await self.case_at(record, environment, await environment.clock.now())
         cause = (await self.analysts.examine(diagnosis.examine, case)).value.diagnosis.cause
         await renew_snapshot(self.database, record, case, environment)
+        self.summarise(case, record.diagnosis)
         if record.chosen is not None and is_file_changed_again(record.chosen, case.observations):
             change = FILE_CHANGED_AGAIN
         else:

@@ -37,7 +37,7 @@ def summarise(
     reading, masks = IncidentReading(observations, alerting), Masks()
     onset = estimated_onset(reading)
     seen = replace(reading.telemetry, window=_window_with_data(reading.telemetry, onset))
-    items = _in_order(
+    items = in_order(
         *metric_items(reading, onset, masks),
         *log_items(seen, onset, masks, observations=reading.observations),
         *counted_by_source(seen.log_summaries, masks),
@@ -71,7 +71,7 @@ def _window_with_data(seen: Observations, onset: datetime) -> Window:
     return Window(start=max(seen.window.start, first), end=seen.window.end)
 
 
-def _in_order(*items: Item) -> tuple[Item, ...]:
+def in_order(*items: Item) -> tuple[Item, ...]:
     """Put the alerts' metrics first and the others in order of weight. Of items with the same ID, keep the first."""
     distinct: dict[str, Item] = {}
     for item in sorted(items, key=lambda each: (not (each.kind == "metric" and each.alert), -each.weight)):

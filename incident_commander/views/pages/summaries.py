@@ -17,6 +17,7 @@ from ...domain.telemetry_summary import (
     TelemetrySummary,
     item_id,
 )
+from ...domain.texts.secret_patterns import redacted
 from ...reasoning.masking import Masks
 from ..limited import Within
 from .address import is_within
@@ -82,7 +83,7 @@ def _derived(record: IncidentRecord, snapshot: Snapshot) -> TelemetrySummary:
     found, onset, masks = record.diagnosis, record.incident.began_at, Masks()
     events = (
         EventItem(
-            id=item_id("event", each.service, each.kind, each.reference, each.at.isoformat()),
+            id=item_id("change", each.service, each.at.isoformat(), each.reference),
             service=each.service,
             began=each.at,
             source=each.source,
@@ -117,7 +118,7 @@ def _metrics(snapshot: Snapshot, anomalies: tuple[Anomaly, ...], masks: Masks) -
     def item(trace: MetricTrace) -> MetricItem:
         anomaly, name = abnormal.get((trace.service, trace.metric)), masks.mask(trace.metric)
         return MetricItem(
-            id=item_id("metric", trace.service, trace.metric, ""),
+            id=item_id("metric", trace.service, redacted(trace.metric)),
             service=ServiceName(trace.service),
             began=anomaly.onset if anomaly else None,
             weight=anomaly.score if anomaly else 0.0,
@@ -126,13 +127,15 @@ def _metrics(snapshot: Snapshot, anomalies: tuple[Anomaly, ...], masks: Masks) -
         )
 
     if alert := snapshot.alert:
-        yield item(alert.trace).updated({"alert": masks.mask(alert.name), "threshold": alert.threshold})
+        yield item(alert.trace).updated(
+            {"id": item_id("alert", alert.key), "alert": masks.mask(alert.name), "threshold": alert.threshold}
+        )
     yield from map(item, (*snapshot.traces, *snapshot.cited))
 
 
 def _fact(defect: Defect, weight: float, masks: Masks) -> FactItem:
     fact = FactItem(
-        id=item_id("fact", defect.service, defect.check, defect.object),
+        id=item_id("defect", defect.service, defect.check, defect.object),
         service=defect.service,
         began=defect.since,
         weight=weight,

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from pydantic import TypeAdapter
 
+from ...agents.case import Case
 from ...consensus.rule import rule
 from ...domain.ballot import Voter
 from ...domain.base import RunId, Value
@@ -22,11 +23,14 @@ from ...domain.provenance import Provenance
 from ...domain.record import IncidentRecord
 from ...domain.release import RELEASE
 from ...domain.telemetry import MetricSeries, Window
+from ...domain.telemetry_summary import TelemetrySummary
 from ...replay.metric_traces import kept_traces
 from ...replay.recording import AssumedFigure, Producer, Recording
 from ...replay.run_report import RunReport
 from ...response.observe import LOOKBACK
 from ...response.stage_context import load_record
+from ...response.stages import Stages
+from ...response.summaries.making import for_recording, summary_of
 from ...sandbox import Assumptions, PracticeCompany, load_assumptions
 from ...sandbox.scenarios import Scenario, scenario_named
 from ...store import Database
@@ -60,11 +64,13 @@ class Recorder:
         database: Database,
         company: PracticeCompany,
         operations: Operations,
+        stages: Stages,
         public_keys: Callable[[], Mapping[Voter, str]],
     ) -> None:
         self._database = database
         self._company = company
         self._operations = operations
+        self._stages = stages
         self._public_keys = public_keys
 
     async def record(
@@ -86,13 +92,13 @@ class Recorder:
             ValueError: The scenario or the seed is invalid; the message says what is valid.
             TimeoutError: The run did not end within `PATIENCE_SECONDS` and `model_seconds`.
         """
-        following = _Following(self._database, self._company, self._operations, tell)
+        following = _Following(self._database, self._company, self._operations, self._stages, tell)
         async with asyncio.timeout(PATIENCE_SECONDS + model_seconds):
             report = await following.to_the_end(scenario, seed, faults)
             tell(begun("record", "The run has ended; the recording is being written"))
-            return await self._recording(report, following.scraped)
+            return await self._recording(report, following.scraped, following.diagnosed)
 
-    async def _recording(self, report: RunReport, scraped: Sequence[MetricSeries]) -> Recording:
+    async def _recording(self, report: RunReport, scraped: Sequence[MetricSeries], diagnosed: Case | None) -> Recording:
         record = await load_record(self._database, report.incident_id) if report.incident_id else None
         async with self._database.read() as unit:
             run = await unit.practice.get(report.run_id)
@@ -121,8 +127,12 @@ class Recorder:
             traces=kept_traces(record, scraped, self._company.assumptions.scrape_interval_seconds.value)
             if record
             else (),
+            summary=await self._summary(diagnosed, record) if diagnosed and record else None,
             producers=_producers_of(record) if record else (),
         ).sealed()
+
+    async def _summary(self, case: Case, record: IncidentRecord) -> TelemetrySummary:
+        return for_recording((await self._stages.analysts.examine(summary_of, case, record.diagnosis)).value)
 
 
 def _together(events: tuple[Event, ...], installation: tuple[Event, ...]) -> tuple[Event, ...]:
@@ -140,10 +150,15 @@ class _Following:
     Attributes:
         scraped: All metrics, covering the period from before the incident to the last stage. It is empty if there is no
             incident.
+        diagnosed: The case at the time of the diagnosis, or None if there was no diagnosis.
     """
 
-    def __init__(self, database: Database, company: PracticeCompany, operations: Operations, tell: Tell) -> None:
+    def __init__(
+        self, database: Database, company: PracticeCompany, operations: Operations, stages: Stages, tell: Tell
+    ) -> None:
         self.scraped: tuple[MetricSeries, ...] = ()
+        self.diagnosed: Case | None = None
+        self._stages = stages
         self._database = database
         self._company = company
         self._operations = operations
@@ -202,12 +217,15 @@ class _Following:
         return told(event, self._step, record.plans, views[-1] if views else None)
 
     async def _keep_scraped(self, run_id: RunId, incident: Incident, until: datetime) -> None:
-        """Read and store the run's metrics.
+        """Read and store the run's metrics, and the case that was diagnosed.
 
-        The metrics are read before the run ends. Reading them later would require rebuilding the run's environment.
+        They are read before the run ends. Reading them later would require rebuilding the run's environment.
         """
         environment = await self._company.environment(run_id)
         self.scraped = await environment.metrics.metrics(Window(start=incident.began_at - LOOKBACK, end=until))
+        record = IncidentRecord(incident, tuple(self._events))
+        if started := record.stage_event("stage.started", "diagnose"):
+            self.diagnosed = await self._stages.case_at(record, environment, started.occurred_at)
 
 
 def _description(scenario: Scenario) -> str:
