@@ -14,6 +14,7 @@ from ..domain.event import EventKind
 from ..domain.incident import Incident
 from ..domain.reason_codes import CodedReason, ReasonCode, coded_reason
 from ..store import Database, GroupingDecision, Relation, StoredAlert, Unit
+from ..store.pins import copy_pins
 from .correlation import CallPaths
 from .events import AlertEvents, Context
 from .grouping import subject
@@ -314,6 +315,7 @@ async def _record_moved(
 
 async def _close(unit: Unit, context: Context, incident: Incident, reason: str, by: str, coded: CodedReason) -> None:
     await unit.ties.remove(incident.id)
+    await copy_pins(unit, incident.id, IncidentId(coded.successor))
     if incident.ended_at is None:
         await unit.incidents.update(incident.model_copy(update={"status": "closed", "ended_at": context.now}))
         payload: JsonObject = {"from": incident.status, "to": "closed", "reason": reason, **coded.fields()}

@@ -33,6 +33,7 @@ from .memory import MemoryView
 from .model.record import ModelRecordRow
 from .model.suggestions import SuggestionsView
 from .model.trace import TraceRow
+from .model.work import ModelWork
 from .operator import (
     ApprovalRow,
     FaultRow,
@@ -146,6 +147,7 @@ class OpsView(Value):
     Attributes:
         missing: Why the requested incident was not found. It is empty if the incident exists.
         only_practice: Whether there has been no real incident yet.
+        pinned: The IDs of the pinned items that the viewer may see.
         unseen: A message that lists the kinds of telemetry that could not be read.
     """
 
@@ -204,6 +206,8 @@ class OpsView(Value):
     suggestions: SuggestionsView = SuggestionsView()
     model_traces: tuple[TraceRow, ...] = ()
     without_trace: str = ""
+    model_work: ModelWork = ModelWork()
+    pinned: tuple[str, ...] = ()
     plots: tuple[ChartView, ...] = ()
     topology: TopologyView = TopologyView()
     unseen: str = ""

@@ -2,6 +2,9 @@
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby, pairwise
+from typing import Literal
+
+from pydantic import Field
 
 from ..agents.alert_history import counted_names
 from ..agents.event_text import Tone, event_text
@@ -37,16 +40,21 @@ class TimelineRow(Value):
 
     `tone` selects the row's colour, and `title` conveys the same information in words. If a row summarises several
     events, its `sequence` is the negated sequence number of the first event.
+
+    Attributes:
+        item, quotation: The ID and the text of a pinned item. A pin is not an event, so its `sequence` is 0.
     """
 
     sequence: int
     at: str
     moment: str
-    kind: EventKind
+    kind: EventKind | Literal["pin"]
     actor: str
     title: str
     detail: str = ""
     tone: Tone = "plain"
+    item: str = Field(default="", exclude_if=lambda item: not item)
+    quotation: str = Field(default="", exclude_if=lambda quotation: not quotation)
 
 
 def timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:

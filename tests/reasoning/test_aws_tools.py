@@ -22,7 +22,6 @@ from incident_commander.response.incident_tools import recorded_tools, tools_for
 from incident_commander.telemetry.case_folder import CaseAlert, CaseFolder, read_case, write_case
 from incident_commander.telemetry.sources import Sources
 from incident_commander.views.model.progress import recent_steps
-from incident_commander.views.model.trace import _step
 
 from ..agents.shop import BROKE, GATEWAY, Shop
 from .incident import ALERTING, SEEN, investigated
@@ -98,8 +97,7 @@ async def test_a_resource_that_only_a_lookup_saw_can_be_the_cause_and_the_step_i
     assert [(cause.service, cause.is_monitored) for cause in done.suggestions] == [("i-0a1b2c3d", False)]
     assert STOPPED in chat.sent[1].lines("lookup of EC2 instances")
     assert "cloudtrail:LookupEvents" in chat.sent[0].text.rpartition("</data>")[2]
-    (step,) = (step for step in done.steps if step.kind == "tool")
-    assert recent_steps(done, 5) == (_step(step).title,) == ("Looked up EC2 instances in AWS",)
+    assert recent_steps(done, 5)[1] == "Looked up EC2 instances in AWS"
 
 
 async def test_a_gap_is_no_evidence_and_a_name_that_an_error_repeats_is_no_component():

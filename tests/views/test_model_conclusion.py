@@ -132,7 +132,7 @@ def test_the_model_tab_shows_one_conversation_and_its_ranked_causes():
     assert [(each.service, len(each.steps)) for each in trace.examined] == [("", 5)]
     assert trace.totals == trace_rows(record_within(shown, ["cart"]), NOW)[0].totals
     assert "1 tool call, 1 rejected claim" in trace.totals
-    assert recent_steps(shown.model_investigations[0], 3) == ("Called search_logs", "Claim rejected")
+    assert recent_steps(shown.model_investigations[0], 2) == ("Made a claim that was rejected", "The model answered")
 
 
 @pytest.mark.parametrize("severity", ["critical", "medium"])

@@ -219,7 +219,7 @@ async def test_the_dashboard_follows_each_step(tmp_path):
             await told(team, incident, event)
             card = diagnosis_card((await pages.dashboard()).cards)
             seen.append((card.state, card.finding, card.steps))
-    briefs = ("cart: called search_logs", "cart: claim rejected", "cart: suggested as the cause")
+    briefs = ("cart: called search_logs", "Made a claim that was rejected", "cart: suggested as the cause")
     assert list(dict.fromkeys(seen)) == [
         ("working", "The model is investigating.", ()),
         *(("working", "The model is examining cart.", briefs[:count]) for count in range(4)),

@@ -12,7 +12,7 @@ from ...response.people.versions import Version
 from ...response.stage_context import load_record
 from ...store import Database
 from ...views.limited import record_within
-from ...views.reports.postmortems import Audience, load_with_figure, postmortem_of
+from ...views.reports.postmortems import Audience, load_with_figure, pins_of, postmortem_of
 from ...views.reports.status.file import StatusFile
 from ..body import body_of, read_as
 from ..incidents import IncidentKey
@@ -40,8 +40,10 @@ def postmortems_router(database: Database, status: StatusFile | None) -> APIRout
         version: Annotated[int | None, Query(ge=0, description="0: the generated text; default: the newest")] = None,
     ) -> Response:
         record, figure = await load_with_figure(database, IncidentId(incident_id))
-        visible = record_within(record, request.user.rights.within("read"), is_signed_in=request.user.is_signed_in)
-        shown = postmortem_of(visible, audience, status, version)
+        within = request.user.rights.within("read")
+        visible = record_within(record, within, is_signed_in=request.user.is_signed_in)
+        pins = await pins_of(database, IncidentId(incident_id), within)
+        shown = postmortem_of(visible, audience, status, version, pins)
         name = "public-postmortem" if audience == "public" else f"{incident_id}-postmortem"
         return await download(shown.markdown, name, format, None if audience == "public" else figure)
 

@@ -9,7 +9,7 @@ from ...domain.settings import read_settings
 from ...domain.texts import wording as text
 from ...store import UnknownIncident
 from ...store.manual_changes import NotPossible
-from ...views.reports.postmortems import load_with_figure, postmortem_of
+from ...views.reports.postmortems import load_with_figure, pins_of, postmortem_of
 from ...views.reports.status.file import load_status_file
 from ..exits import exit_on
 from ..installed import on_database
@@ -30,7 +30,8 @@ def postmortem(
     key = IncidentId(incident.strip() if incident.isprintable() else ascii(incident))
     with exit_on(UnknownIncident, NotPossible):
         record, figure = on_database("no postmortem was written", lambda database: load_with_figure(database, key))
-        shown = postmortem_of(record, "public" if public else "internal", status, version)
+        pins = on_database("no postmortem was written", lambda database: pins_of(database, key, None))
+        shown = postmortem_of(record, "public" if public else "internal", status, version, pins)
     if not versions:
         write_report(shown.markdown, out, None if public else figure)
         return

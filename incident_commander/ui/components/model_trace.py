@@ -8,24 +8,32 @@ from .badges import chip, provenance
 from .panels import empty, expandable, line, muted, panel, rows
 
 
-def model_trace(investigations: tuple[TraceRow, ...], why_none: str) -> rx.Component:
+def model_trace(investigations: tuple[TraceRow, ...], why_none: str, page: str = "") -> rx.Component:
     """Render each step of a model's investigations, or the text `why_none` if there are no investigations.
 
     The steps are questions, model calls, tool calls, answers and rejected claims.
+
+    Args:
+        page: The path of the incident's page, on which citations open. It is empty on that page itself.
     """
     return panel(
         "Investigation by the model",
-        rows(investigations, _investigation, empty(why_none), class_name="model-traces"),
+        rows(investigations, lambda trace: _investigation(trace, page), empty(why_none), class_name="model-traces"),
         name="model-trace",
     )
 
 
-def cited(lines: tuple[CitedLine, ...]) -> rx.Component:
-    """Render the lines that a model quoted, each with its source."""
-    return rows(lines, lambda row: rx.el.li(rx.el.code(row.line), rx.el.small(row.source)), class_name="cited")
+def cited(lines: tuple[CitedLine, ...], page: str = "") -> rx.Component:
+    """Render the lines that a model quoted, each with its source and as a link to the Investigate tab of `page`."""
+
+    def citation(quoted: CitedLine) -> rx.Component:
+        source = rx.el.small(quoted.source, ". ", rx.el.span("Open in Investigate"))
+        return rx.el.li(rx.el.a(rx.el.code(quoted.line), source, href=f"{page}?tab=investigate&cite={quoted.key}"))
+
+    return rows(lines, citation, class_name="cited")
 
 
-def suggestion(row: SuggestionRow, *controls: rx.Component) -> rx.Component:
+def suggestion(row: SuggestionRow, *controls: rx.Component, page: str = "") -> rx.Component:
     """Render a cause or another conclusion of a model, with its confidence, its reasoning and its citations."""
     title = [rx.el.strong(row.title), rx.cond(row.confidence != "", chip(row.confidence))]
     return rx.el.li(
@@ -34,7 +42,7 @@ def suggestion(row: SuggestionRow, *controls: rx.Component) -> rx.Component:
             line(
                 title,
                 rx.cond(row.explanation != "", rx.el.p(row.explanation)),
-                cited(row.cited),
+                cited(row.cited, page),
                 rx.cond(row.check_next != "", rx.el.p(rx.el.strong("Check next (not verified): "), row.check_next)),
             ),
             rx.el.p(*title, class_name="row-line"),
@@ -43,7 +51,7 @@ def suggestion(row: SuggestionRow, *controls: rx.Component) -> rx.Component:
     )
 
 
-def _investigation(row: TraceRow) -> rx.Component:
+def _investigation(row: TraceRow, page: str) -> rx.Component:
     return rx.el.li(
         rx.el.h3(row.title, " ", rx.cond(row.running, chip("Running", "open", "status"))),
         rx.el.p(row.outcome),
@@ -57,25 +65,30 @@ def _investigation(row: TraceRow) -> rx.Component:
             row.conclusion,
             rx.el.div(
                 rx.el.h4("The model's conclusion"),
-                rows(row.conclusion, lambda each: suggestion(each), ordered=True, class_name="suggested-causes"),
+                rows(
+                    row.conclusion,
+                    lambda each: suggestion(each, page=page),
+                    ordered=True,
+                    class_name="suggested-causes",
+                ),
                 class_name="model-conclusion",
             ),
         ),
-        expandable("Show the steps", rx.foreach(row.examined, _examined)),
+        expandable("Show the steps", rx.foreach(row.examined, lambda examined: _examined(examined, page))),
         key=row.title,
     )
 
 
-def _examined(row: ExaminedRow) -> rx.Component:
+def _examined(row: ExaminedRow, page: str) -> rx.Component:
     return rx.el.div(
         rx.cond(row.service != "", rx.el.h4(row.service)),
-        rx.el.ol(rx.foreach(row.steps, _step)),
+        rx.el.ol(rx.foreach(row.steps, lambda step: _step(step, page))),
         class_name="examined",
     )
 
 
-def _step(row: StepRow) -> rx.Component:
-    details = (rx.foreach(row.notes, lambda note: muted(note)), cited(row.cited))
+def _step(row: StepRow, page: str) -> rx.Component:
+    details = (rx.foreach(row.notes, lambda note: muted(note)), cited(row.cited, page))
     has_details = rx.Var.create(row.notes).bool() | rx.Var.create(row.cited).bool()
     return rx.el.li(
         chip(row.label, row.kind),

@@ -21,11 +21,13 @@ from ...paging.decisions.entitlement import Entitlement
 from ...paging.decisions.teams import Responder, Share, share_of
 from ...paging.silences import SilenceAsked, end_silence, set_silence
 from ...response.assignment import assign, can_be_told, hand_over, release
-from ...response.people import edits, requests
+from ...response.people import edits, pins, requests
 from ...response.people.hints import hint
 from ...response.people.permission import incident_named
 from ...views.learning import label_notice
+from ...views.limited import Within
 from ...views.operations import Operations
+from ...views.pages.incident_data import IncidentData
 from .memory_state import cause_of, link_of, second_cause_of
 
 Form = dict[str, str]
@@ -45,11 +47,16 @@ class Done(NamedTuple):
 
 
 async def carry_out(
-    operations: Operations, by: str, fields: Mapping[str, object], services: Collection[str] | None = None
+    operations: Operations,
+    by: str,
+    fields: Mapping[str, object],
+    services: Collection[str] | None = None,
+    readable: Within = (),
 ) -> Done:
     """Run the command that is named in the form field `do`.
 
-    `services` are those to which the person's role is limited, or None if it covers all services.
+    `services` are those to which the person's role is limited, or None if it covers all services. `readable` are
+    those that the person may read, in the same form.
 
     Raises ValueError if a field is invalid. Exceptions from the command are propagated.
     """
@@ -69,6 +76,8 @@ async def carry_out(
         case "note":
             await edits.note(database, key, by, requests.NoteAsked(text=form["text"]))
             return Done("Added the note to the timeline.")
+        case "pin" | "unpin":
+            return await _pin(operations, key, by, form, readable)
         case "edit":
             asked = requests.EditAsked.model_validate(
                 {name: form.get(name) for name in ("title", "severity", "public")}
@@ -122,6 +131,18 @@ async def carry_out(
 def argument_field(action: str, argument: str) -> str:
     """Return the name of the form's field for an argument of an action."""
     return f"argument:{action}:{argument}"
+
+
+async def _pin(operations: Operations, key: IncidentId, by: str, form: Form, readable: Within) -> Done:
+    """Pin or unpin an item. The form has only its ID, which is looked up in the data that the person may read."""
+    database = operations.database
+    if form["do"] == "unpin":
+        await pins.unpin(database, key, form["item"], readable)
+        return Done("Removed the pin from the timeline and the postmortem.")
+    data = await IncidentData.of_stored(key, database, operations.environments, readable, needs_summary=True)
+    assert data.summary is not None
+    await pins.pin(database, key, by, data.summary, form["item"])
+    return Done("Pinned to the timeline and the postmortem.")
 
 
 async def _teach(operations: Operations, key: IncidentId, by: str, form: Form) -> Done:

@@ -15,6 +15,7 @@ from ..components.panels import empty, first_rows, folded_panel, line, muted, pa
 from ..components.timeline import event
 from ..hosting.links import server_link
 from ..reflex_internals import by_row
+from .investigate.pins import pinned_row
 from .people import IS_OPEN, IS_REAL, IS_STORED, add_note, command
 from .state import LiveState
 
@@ -199,7 +200,7 @@ def timeline() -> rx.Component:
         checkbox("Show every event"),
         rows(
             by_row(LiveState.timeline),
-            event,
+            lambda row: rx.cond(row.kind == "pin", pinned_row(row), event(row)),
             empty("Nothing has happened yet."),
             ordered=True,
             class_name="timeline",

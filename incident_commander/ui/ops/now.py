@@ -16,6 +16,7 @@ from ..reflex_internals import by_row
 from .ask import ask
 from .firing import firing, links
 from .incident import also_changed
+from .investigate.model_steps import model_at_work
 from .learning import cause_controls
 from .people import add_note
 from .state import LiveState
@@ -31,9 +32,12 @@ def now() -> rx.Component:
         aside=add_note(),
     )
     changed = also_changed(rx.el.a("Show all", href="?tab=evidence", class_name="quiet-button"))
+    checking = rx.cond(LiveState.suggestions.running & ~LiveState.suggestions.leads, model_at_work())
     return rx.el.div(
         rx.el.div(_answers(), suggestions(first_screen=True), _plots(), _topology(), firing(), class_name="column"),
-        rx.el.div(_why(), changed, latest, rx.cond(LiveState.about.kind != "fix", ask()), class_name="column"),
+        rx.el.div(
+            _why(), changed, latest, rx.cond(LiveState.about.kind != "fix", ask()), checking, class_name="column"
+        ),
         class_name="main-and-side",
     )
 

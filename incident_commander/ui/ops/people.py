@@ -40,7 +40,11 @@ _NAMED = ("resolve", "close", "merge")
 
 
 def command(
-    text: rx.Component | rx.Var[str] | str, do: str, style: rx.Var[str] | str = "quiet-button", /, **fields: object
+    text: rx.Component | rx.Var[str] | str,
+    do: rx.Var[str] | str,
+    style: rx.Var[str] | str = "quiet-button",
+    /,
+    **fields: object,
 ) -> rx.Component:
     """Render a button that runs a command without opening a dialog.
 
@@ -57,7 +61,7 @@ def command(
     )
 
 
-def label(symbol: str, text: str) -> rx.Component:
+def label(symbol: str, text: rx.Var[str] | str) -> rx.Component:
     """Render the content of a button with an icon."""
     return rx.fragment(icon(symbol), rx.el.span(text))
 

@@ -29,7 +29,8 @@ class PeopleState(OperatorState):
             title = await _title(operations, str(form.get("incident") or "")[:200])
             async with self:
                 self.undoable, self.about = 0, title
-            done = await carry_out(operations, by, form, CALLER.get().rights.within("respond"))
+            rights = CALLER.get().rights
+            done = await carry_out(operations, by, form, rights.within("respond"), rights.within("read"))
             if done.undo is not None:
                 async with self:
                     self.undoable, self._undo = self.done + 1, {**form, **done.undo}

@@ -8,6 +8,7 @@ from ..components.dialogs import opener
 from ..components.model_trace import suggestion
 from ..components.operator import reason
 from ..components.panels import muted, panel, rows
+from .investigate.model_steps import latest_steps
 from .people import command_dialog, filled, label, order_help
 from .state import LiveState
 
@@ -21,6 +22,7 @@ def suggestions(*, first_screen: bool = False) -> rx.Component:
     suggested = panel(
         "Suggested by the model",
         rx.cond(shown.status != "", rx.el.p(shown.status, class_name="muted", data_running=shown.running)),
+        rx.cond(shown.running, latest_steps()) if first_screen else rx.fragment(),
         rx.cond(shown.rows, rx.el.div(rx.el.p(chip("Not verified"), shown.by, class_name="row-meta"), caution)),
         rows(shown.rows, _suggestion, class_name="suggested-causes"),
         rx.cond(shown.proposal != "", rx.el.p(shown.proposal, data_proposal="")),

@@ -3,6 +3,7 @@
 import reflex as rx
 
 from ...replay.stand_ins import NOT_ANSWERED
+from ...views.pages.address import INCIDENTS, RECORDING
 from ...views.recording.requests import RequestRow
 from ...views.recording.services import CallRow
 from ..components.badges import source_note
@@ -21,7 +22,7 @@ def services() -> rx.Component:
         columns(
             [
                 rx.cond(shown.investigated_by != "", rx.el.p(shown.investigated_by, id="investigated-by")),
-                model_trace(shown.traces, shown.without_trace),
+                model_trace(shown.traces, shown.without_trace, f"{INCIDENTS}{RECORDING}{TransparencyState.name}"),
                 rx.cond(shown.requests, _requests()),
                 rx.cond(shown.answers, _answers(), rx.cond(shown.trouble != "", _answers())),
                 rx.cond(shown.has_guardrail, _guarded()),

@@ -2,8 +2,10 @@
 
 from datetime import datetime, timedelta
 
-from ...domain.model_investigation import MODEL_EVENTS, TOOL_UNAVAILABLE, ModelInvestigation, Step
+from ...domain.model_investigation import MODEL_EVENTS, ModelInvestigation
 from ...domain.record import IncidentRecord
+from ...domain.texts.reader_zone import local, zone_name
+from .steps import step_lines
 
 LONGEST_SILENCE = timedelta(minutes=10)
 """The period of inactivity after which an investigation is treated as interrupted.
@@ -33,28 +35,11 @@ def doing(investigation: ModelInvestigation) -> str:
     return f"The model is examining {service}." if service else "The model is investigating."
 
 
+def start_time(investigation: ModelInvestigation) -> str:
+    """Return the time of day at which an investigation began, with the reader's time zone."""
+    return f"{local(investigation.started_at):%H:%M:%S} {zone_name(investigation.started_at)}"
+
+
 def recent_steps(investigation: ModelInvestigation, most: int) -> tuple[str, ...]:
-    """Return short descriptions of the latest tool calls and judgements, oldest first."""
-    return tuple(filter(None, map(_in_brief, investigation.steps)))[-most:]
-
-
-def is_tool_call(step: Step) -> bool:
-    """Return whether a step is a call to a tool, rather than a note that a tool is missing."""
-    return step.kind == "tool" and step.title != TOOL_UNAVAILABLE
-
-
-def _in_brief(step: Step) -> str:
-    if step.judgement is not None:
-        found = step.judgement
-        role = {"cause": "suggested as the cause", "victim": "judged a victim", "unrelated": "judged unrelated"}
-        return f"{found.service}: {role[found.role]}"
-    if step.summary:
-        return step.summary
-    if is_tool_call(step):
-        name, is_call, _ = step.title.partition(" {")
-        done = f"called {name if is_call else 'a tool'}"
-    elif step.kind == "rejected":
-        done = "claim rejected"
-    else:
-        return ""
-    return f"{step.service}: {done}" if step.service else f"{done[0].upper()}{done[1:]}"
+    """Return the latest steps in plain words, oldest first."""
+    return tuple(each.in_one_line for each in step_lines(investigation)[-most:])

@@ -1,6 +1,7 @@
 """The causes that a model suggests for an incident, and the actions that are offered for each cause."""
 
 import json
+from collections.abc import Iterable
 from datetime import datetime
 
 from ...domain.approval_options import open_options
@@ -9,18 +10,21 @@ from ...domain.model_investigation import Citation, ModelInvestigation, Suggeste
 from ...domain.model_proposals import proposal_of, why_not_requested
 from ...domain.plan import Action, Receipt
 from ...domain.record import IncidentRecord
+from ...domain.telemetry_summary import item_id
 from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.texts.model_texts import conclusion_text, suggested_phrase
 from ..decision import side_effect
-from .progress import doing, investigations_at
+from .progress import doing, investigations_at, start_time
+from .steps import source_in_words
 
 
 class CitedLine(Value):
-    """A line that a model quoted, and the line's source."""
+    """A line that a model quoted, and the line's source. `key` identifies it in an address."""
 
     line: str
     source: str
+    key: str
 
 
 class Offer(Value):
@@ -93,7 +97,7 @@ def suggestions_view(record: IncidentRecord, now: datetime) -> SuggestionsView:
     return view.updated(
         {
             "rows": causes or conclusion_rows(standing),
-            "by": f"{standing.model or 'The model'}, {text.clock_time(standing.started_at)} UTC",
+            "by": f"{standing.model or 'The model'}, {start_time(standing)}",
             "status": status if newest.ended else doing(newest),
             "proposal": _proposal(record, standing),
         }
@@ -122,9 +126,22 @@ def conclusion_rows(investigation: ModelInvestigation) -> tuple[SuggestionRow, .
     )
 
 
-def cited_lines(citations: tuple[Citation, ...]) -> tuple[CitedLine, ...]:
+def cited_lines(citations: Iterable[Citation]) -> tuple[CitedLine, ...]:
     """Return the full text of each quoted line, without duplicates."""
-    return tuple(dict.fromkeys(CitedLine(line=each.line, source=f"From the {each.source}") for each in citations))
+    lines = (CitedLine(line=each.line, source=source_in_words(each.source), key=key_of(each)) for each in citations)
+    return tuple(dict.fromkeys(lines))
+
+
+def citations_of(investigation: ModelInvestigation) -> list[Citation]:
+    """Return each line that an investigation cites, once."""
+    judgements = (step.judgement for step in investigation.steps)
+    answers = filter(None, (investigation.conclusion, *investigation.suggestions, *judgements))
+    return list({key_of(each): each for answer in answers for each in answer.citations}.values())
+
+
+def key_of(citation: Citation) -> str:
+    """Return the key of a citation. It is the same for every reader who may see the citation."""
+    return item_id("citation", citation.service, citation.line)
 
 
 def _proposal(record: IncidentRecord, standing: ModelInvestigation) -> str:

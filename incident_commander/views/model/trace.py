@@ -10,7 +10,8 @@ from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.usage import Usage
 from ..usage_text import cost_text, tokens_text
-from .progress import doing, investigations_at, is_tool_call
+from .progress import doing, investigations_at, start_time
+from .steps import is_tool_call, step_lines
 from .suggestions import CitedLine, SuggestionRow, cited_lines, conclusion_rows
 
 MOST_INVESTIGATIONS = 5
@@ -98,7 +99,8 @@ def _trace(investigation: ModelInvestigation, recorded: bool) -> TraceRow:
         text.counted(investigation.tokens, "token") if investigation.tokens else "",
         cost_text([each for step in investigation.steps for each in step.usage if each.service is not None]),
     )
-    started = f"started at {text.clock_time(investigation.started_at)} UTC"
+    started = f"started at {start_time(investigation)}"
+    in_words = {each.number: each.in_one_line for each in step_lines(investigation)}
     continued = "" if investigation.continues is None else f", continuing investigation {investigation.continues}"
     return TraceRow(
         title=f"Investigation {investigation.number}, {started}{continued}",
@@ -110,8 +112,10 @@ def _trace(investigation: ModelInvestigation, recorded: bool) -> TraceRow:
         running=not investigation.ended,
         conclusion=conclusion_rows(investigation),
         examined=tuple(
-            ExaminedRow(service=service or "", steps=tuple(map(_step, steps)))
-            for service, steps in groupby(investigation.steps, lambda each: each.service)
+            ExaminedRow(
+                service=service or "", steps=tuple(_step(step, in_words.get(number, "")) for number, step in steps)
+            )
+            for service, steps in groupby(enumerate(investigation.steps), lambda each: each[1].service)
         ),
     )
 
@@ -125,7 +129,7 @@ def _outcome(investigation: ModelInvestigation) -> str:
     return f"{f'Suggested by the model: {causes}.' if causes else 'There is no suggestion.'} {investigation.ended}"
 
 
-def _step(step: Step) -> StepRow:
+def _step(step: Step, in_words: str) -> StepRow:
     label, opens = _KINDS[step.kind]
     row = StepRow(kind=step.kind, label=label, title=step.title)
     if step.kind == "call":
@@ -138,8 +142,8 @@ def _step(step: Step) -> StepRow:
             found.next_service and f"The model asked to examine {found.next_service} next.",
         )
         return row.updated({"notes": tuple(filter(None, notes)), "cited": cited_lines(found.citations)})
-    if step.summary:
-        row = row.updated({"title": step.summary, "notes": (step.title,)})
+    if is_tool_call(step) and step.text:
+        row = row.updated({"title": in_words, "notes": (step.title,)})
     return row.updated({"data": step.text, "opens": opens})
 
 

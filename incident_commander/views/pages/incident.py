@@ -29,6 +29,7 @@ from ..incident import stage_rows
 from ..learning import label_view
 from ..model.suggestions import suggestions_view
 from ..model.trace import trace_rows, without_trace
+from ..model.work import model_work
 from ..ops import AboutView, ChangeRow, HintRow, OpsView
 from ..timeline import TimelineRow, timeline_rows
 from .address import BACKTEST, RECORDING
@@ -83,6 +84,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             return OpsView(
                 answers=answers_view(data),
                 label=label_view(record),
+                model_work=model_work(record, utc_now()),
                 firing=firing,
                 rules=rules,
                 plots=incident_plots(record, data.snapshot),

@@ -1,5 +1,8 @@
 """Builds the Postmortem tab. The address selects the audience (internal or public) and the version."""
 
+from collections.abc import Sequence
+
+from ...domain.pins import Pin
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Snapshot
 from ...response.people.versions import Version
@@ -14,16 +17,17 @@ from .address import BACKTEST, Address
 
 
 def postmortem_view(
-    record: IncidentRecord, snapshot: Snapshot, address: Address, status: StatusFile | None
+    record: IncidentRecord, snapshot: Snapshot, address: Address, status: StatusFile | None, pins: Sequence[Pin] = ()
 ) -> PostmortemView:
     """Return the version of the postmortem that the address specifies, or the newest version by default."""
     if address.incident.startswith(BACKTEST):
         return PostmortemView(note="A backtest only replays an incident, so it has no postmortem.")
     audience: Audience = "public" if address.get("audience") == "public" else "internal"
     try:
-        shown = postmortem_of(record, audience, status, int(asked) if (asked := address.get("version")) else None)
+        number = int(asked) if (asked := address.get("version")) else None
+        shown = postmortem_of(record, audience, status, number, pins)
     except NotPossible:
-        shown = postmortem_of(record, audience, status)
+        shown = postmortem_of(record, audience, status, pins=pins)
     before, after = as_html_around_figure(shown.markdown, folded=True)
     figure = figure_of(record, snapshot) if audience == "internal" else None
     return PostmortemView(

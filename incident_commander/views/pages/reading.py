@@ -29,20 +29,23 @@ from ..operator import approval_rows, fault_rows, kill_switch_view, quarantine_r
 from ..ops import OpsView, SilenceRow
 from ..real_actions import real_actions
 from ..recording.folder import RecordingsFolder
+from ..reports.postmortems import pins_of
 from ..reports.status.file import StatusFile
 from .address import BACKTEST, OF_PERIOD, RECORDING, Address, incident_href, is_within
 from .attention import News, newest_news
 from .demo import demo_views
-from .incident import tab_view, top_view
+from .incident import top_view
 from .incident_data import IncidentData
 from .incident_list import incident_list
 from .incident_row import IncidentRow, incident_rows
+from .pinned import tab_with_pins
 from .postmortem import postmortem_view
 from .results import period_tab
 from .risks import Risks
 
 _RECENT = 30
 _TABS_WITH_SUMMARY = ("investigate", "now")
+_TABS_WITH_PINS = ("investigate", "now", "timeline", "postmortem")
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,16 +179,18 @@ class Pages:
         elif address.tab == "evidence":
             usage = None if data.name != incident.id else await operations.usage.of_incident(incident.id)
             view |= OpsView(insights=insights_view(data.record, usage))
+        has_pins = address.tab in _TABS_WITH_PINS and data.name == incident.id
+        pins = await pins_of(operations.database, incident.id, address.within) if has_pins else ()
         if address.tab == "postmortem":
             view |= OpsView(
-                postmortem=postmortem_view(data.record, data.snapshot, address, self.status_file),
+                postmortem=postmortem_view(data.record, data.snapshot, address, self.status_file, pins),
                 action_items=action_items(data.record),
                 tracker=operations.action_items.tracker,
             )
         return (
             view
             | top_view(data, datetime.now(UTC), operations.manual.silence)
-            | tab_view(data, address.tab, operations.rule)
+            | tab_with_pins(data, address, operations.rule, pins)
         )
 
     async def _automation(self, tab: str) -> OpsView:

@@ -1,15 +1,20 @@
 """Loads any version of an incident's internal or public postmortem."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal
 
 from ...agents.postmortem import postmortem, with_model_title
 from ...domain.base import IncidentId
+from ...domain.pins import Pin
 from ...domain.record import IncidentRecord
 from ...response.people.versions import POSTMORTEM, PUBLIC_POSTMORTEM, Version, text_of, versions_in
 from ...response.snapshots import load_snapshot
 from ...response.stage_context import load_record
 from ...store import Database
+from ...store.pins import load_pins
+from ..limited import Within
+from ..pins import postmortem_with_pins
 from .figure import Figure, figure_of
 from .public_postmortem import public_postmortem
 from .status.file import StatusFile
@@ -25,7 +30,7 @@ class Postmortem:
     Attributes:
         source: The text to edit.
         markdown: The text to read: `source`, with a notice if the incident is open. An internal postmortem also has
-            the model's title, which is never stored in it.
+            the model's title and the pins, which are never stored in it.
     """
 
     source: str
@@ -35,7 +40,11 @@ class Postmortem:
 
 
 def postmortem_of(
-    record: IncidentRecord, audience: Audience, status: StatusFile | None, number: int | None = None
+    record: IncidentRecord,
+    audience: Audience,
+    status: StatusFile | None,
+    number: int | None = None,
+    pins: Sequence[Pin] = (),
 ) -> Postmortem:
     """Return a version of the postmortem, by default the newest. Raises NotPossible if there is no such version.
 
@@ -43,6 +52,7 @@ def postmortem_of(
         record: The incident's record, as the reader may see it.
         status: The status file, which provides the public names of services. Without it, the public postmortem does not
             name any services.
+        pins: The pins that the reader may see. A public postmortem never includes them.
     """
     is_open, written = record.incident.ended_at is None, record.latest("postmortem.written")
     if audience == "public":
@@ -53,7 +63,7 @@ def postmortem_of(
         generated = str(written.payload["markdown"])
     versions = versions_in(record.events, PUBLIC_POSTMORTEM if audience == "public" else POSTMORTEM)
     source = text_of(generated, versions, number)
-    titled = source if audience == "public" else with_model_title(source, record)
+    titled = source if audience == "public" else postmortem_with_pins(with_model_title(source, record), pins)
     shown = with_notice(titled) if is_open else titled
     return Postmortem(source, shown, len(versions) if number is None else number, versions)
 
@@ -63,6 +73,12 @@ async def load_with_figure(database: Database, incident_id: IncidentId) -> tuple
     record = await load_record(database, incident_id)
     async with database.read() as unit:
         return record, figure_of(record, await load_snapshot(unit, incident_id))
+
+
+async def pins_of(database: Database, incident_id: IncidentId, within: Within) -> tuple[Pin, ...]:
+    """Return the pins of an incident that a reader of the given services may see."""
+    async with database.read() as unit:
+        return await load_pins(unit, incident_id, within)
 
 
 def with_notice(markdown: str) -> str:

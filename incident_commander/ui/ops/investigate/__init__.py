@@ -1,0 +1,1 @@
+"""The Investigate tab of an incident."""

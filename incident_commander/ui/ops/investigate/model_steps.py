@@ -1,0 +1,42 @@
+"""Renders a model's steps as they happen, and the citation that the address opens."""
+
+import reflex as rx
+
+from ....views.model.steps import StepLine
+from ...components.model_trace import cited
+from ...components.panels import expandable, panel
+from ..state import LiveState
+
+_LATEST_STEPS = 3
+"""The number of steps that are shown at once. `.model-steps` in model.css reserves the same number of lines."""
+
+
+def latest_steps() -> rx.Component:
+    """Render the newest steps. The list has a fixed height, so that a new step does not move the page."""
+    steps = rx.foreach(LiveState.model_work.steps[-_LATEST_STEPS:], _step)
+    return rx.el.div(
+        rx.el.ol(steps, class_name="model-steps latest"), role="log", aria_label="The model's latest steps"
+    )
+
+
+def model_at_work() -> rx.Component:
+    """Render the model's progress or conclusion, with its steps and citations. Render nothing without a model."""
+    work = LiveState.model_work
+    everything = expandable(
+        rx.cond(work.cited, "Show all steps and the cited lines", "Show all steps"),
+        rx.el.ol(rx.foreach(work.steps, _step), class_name="model-steps"),
+        cited(work.cited),
+    )
+    shown = panel(
+        "Investigation by the model",
+        rx.el.p(work.status, class_name="model-status", data_running=work.running),
+        latest_steps(),
+        everything,
+        name="model-at-work",
+    )
+    return rx.cond(work.status != "", shown)
+
+
+def _step(step: StepLine) -> rx.Component:
+    found = rx.cond(step.found != "", rx.el.span(step.found, class_name="muted"))
+    return rx.el.li(rx.el.span(step.text, title=step.text), " ", found, data_kind=step.kind, key=step.number)

@@ -1,0 +1,114 @@
+"""Shows pinned items in the timeline, in the internal postmortem and on the Investigate tab."""
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import NamedTuple
+
+from ..agents.postmortem.markdown import plain
+from ..domain.pins import Pin
+from ..domain.telemetry import Window
+from ..domain.telemetry_summary import EventKind, Item, LogItem, MetricItem, TelemetrySummary
+from ..domain.texts import wording as text
+from ..domain.texts.reader_zone import local, zone_name
+from .timeline import TimelineRow
+
+_MAX_QUOTATION_LENGTH = 600
+_HEADING = "## Pinned evidence"
+_NEXT_HEADING = "\n## Key events\n"
+"""The section of the postmortem that follows the pins. If an editor has removed it, the pins come last."""
+_EVENTS: dict[EventKind, str] = {
+    "deploy": "Deployment",
+    "commit": "Commit",
+    "flag": "Feature flag change",
+    "config": "Configuration change",
+    "scaling": "Scaling",
+    "restart": "Restart",
+    "host": "Host event",
+}
+
+
+class _Description(NamedTuple):
+    """An item in words. `quotation` is its text from the telemetry, as one line."""
+
+    title: str
+    figures: str
+    quotation: str
+
+
+def timeline_with_pins(rows: Sequence[TimelineRow], pins: Sequence[Pin]) -> tuple[TimelineRow, ...]:
+    """Insert each pin at its item's time into a timeline whose newest row comes first."""
+    merged = list(rows)
+    for pin in pins:
+        older = (place for place, row in enumerate(merged) if datetime.fromisoformat(row.moment) <= pin.at)
+        merged.insert(next(older, len(merged)), _timeline_row(pin))
+    return tuple(merged)
+
+
+def postmortem_with_pins(markdown: str, pins: Sequence[Pin]) -> str:
+    """Add a section with the pins to a postmortem, if there are any."""
+    if not pins:
+        return markdown
+    before, next_heading, after = markdown.partition(_NEXT_HEADING)
+    return "\n\n".join((before.rstrip(), _HEADING, *map(_markdown, pins))) + f"\n{next_heading}{after}"
+
+
+def summary_with_pin(summary: TelemetrySummary, pins: Sequence[Pin], item_id: str) -> TelemetrySummary:
+    """Add the pinned copy of an item to a summary that no longer has the item, and extend the window to cover it."""
+    pin = next((each for each in pins if each.item.id == item_id), None)
+    if pin is None or summary.item(item_id) is not None:
+        return summary
+    window = Window(start=min(summary.window.start, pin.window.start), end=max(summary.window.end, pin.window.end))
+    return summary.updated({"items": (*summary.items, pin.item), "window": window})
+
+
+def _timeline_row(pin: Pin) -> TimelineRow:
+    described = _describe(pin.item)
+    return TimelineRow(
+        sequence=0,
+        at=f"{local(pin.at):%H:%M:%S}",
+        moment=pin.at.isoformat(),
+        kind="pin",
+        actor=f"Pinned by {pin.by}",
+        title=described.title,
+        detail=described.figures,
+        tone="mark",
+        item=pin.item.id,
+        quotation=described.quotation,
+    )
+
+
+def _markdown(pin: Pin) -> str:
+    """Write a pin as a paragraph and an indented code block, in which no character has a meaning."""
+    described, at = _describe(pin.item), local(pin.at)
+    heading = f"**{plain(described.title)}**, {at.day} {at:%b %H:%M:%S} {zone_name(at)}."
+    paragraph = " ".join(filter(None, (heading, plain(described.figures), f"Pinned by {plain(pin.by)}.")))
+    return f"{paragraph}\n\n    {described.quotation}"
+
+
+def _describe(item: Item) -> _Description:
+    match item.kind:
+        case "metric":
+            name, figures, quoted = "Metric", _levels(item), item.name
+        case "log":
+            name, figures, quoted = "Log pattern", _counts(item), item.lines[-1].text if item.lines else item.template
+        case "event":
+            reference = "" if item.reference in item.text else f" ({item.reference})"
+            name, figures, quoted = _EVENTS[item.event], "", item.text + reference
+        case "fact":
+            name, figures, quoted = "Finding", "", item.text
+    title = f"{name} in {item.service}" if item.service else name
+    return _Description(title, figures, text.one_line(quoted, _MAX_QUOTATION_LENGTH))
+
+
+def _levels(item: MetricItem) -> str:
+    if item.before and item.since:
+        return f"It was typically {item.before} before the problem began, and {item.since} afterwards."
+    if item.before:
+        return f"It was typically {item.before} before the problem began, and had no value afterwards."
+    return f"It was typically {item.since} after the problem began." if item.since else ""
+
+
+def _counts(item: LogItem) -> str:
+    subject = "A sample of the log" if item.is_sampled else "The log"
+    earlier = "" if item.before is None else f", and {item.before:,} before"
+    return f"{subject} had {text.counted(item.since, 'such line')} after the problem began{earlier}."
