@@ -66,6 +66,7 @@ def app_of(
             "/command-menu.css",
             "/landing.css",
             "/incident.css",
+            "/investigate.css",
             "/on-call.css",
             "/setup.css",
             "/memory.css",

@@ -28,6 +28,8 @@ from .decision import (
 from .findings import ChangedRow, DefectRow, GapRow, HypothesisRow, PredictionRow
 from .incident import StageRow
 from .insights import InsightsView
+from .investigate.clues import ClueRow
+from .investigate.tab import InvestigateView, Precedence
 from .learning import LabelView, LearningView
 from .memory import MemoryView
 from .model.record import ModelRecordRow
@@ -202,6 +204,9 @@ class OpsView(Value):
     about: AboutView = AboutView()
     approvals: tuple[ApprovalRow, ...] = ()
     answers: AnswersView = AnswersView()
+    precedence: Precedence = Precedence()
+    clues: tuple[ClueRow, ...] = ()
+    investigate: InvestigateView = InvestigateView()
     label: LabelView = LabelView()
     suggestions: SuggestionsView = SuggestionsView()
     model_traces: tuple[TraceRow, ...] = ()

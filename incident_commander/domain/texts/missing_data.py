@@ -1,5 +1,7 @@
 """Says what could not be read. Every statement that the cause is not known is shown together with this."""
 
+from collections.abc import Sequence
+
 from ..findings import Diagnosis
 from ..telemetry import Gap, Signal
 from .stored_reasons import lacks_source
@@ -32,10 +34,14 @@ def missing_data(diagnosis: Diagnosis | None) -> str:
     """
     if diagnosis is None or diagnosis.cause is not None:
         return ""
-    gaps = [gap for signal in _SIGNALS_BY_IMPORTANCE for gap in diagnosis.shown_gaps if gap.signal == signal]
-    failed = [gap for gap in gaps if not lacks_source(gap)]
-    unconnected = [gap for gap in gaps if lacks_source(gap)]
+    failed, unconnected = failed_and_unconnected(diagnosis.shown_gaps)
     return paragraph(_failures(failed), _not_connected(unconnected))
+
+
+def failed_and_unconnected(gaps: Sequence[Gap]) -> tuple[list[Gap], list[Gap]]:
+    """Split the gaps that can hide a cause into failures and missing sources, each with the most important first."""
+    ordered = [gap for signal in _SIGNALS_BY_IMPORTANCE for gap in gaps if gap.signal == signal]
+    return [gap for gap in ordered if not lacks_source(gap)], [gap for gap in ordered if lacks_source(gap)]
 
 
 def _failures(gaps: list[Gap]) -> str:

@@ -7,7 +7,7 @@ from ..components.badges import chip
 from ..components.browser import LongName, TabTitle
 from ..components.dialogs import opener
 from ..components.model_trace import model_trace
-from ..components.panels import columns, muted, question, tabs
+from ..components.panels import columns, muted, placeholder, question, tabs
 from ..reflex_internals import by_row
 from . import decision, incident, learning, people, review
 from .ai import ai_of_incident
@@ -16,6 +16,8 @@ from .file_diffs import changed_files
 from .firing import alerts
 from .frame import live_page, message
 from .incident_list import when
+from .investigate.browser import FirstTab, OpeningTab
+from .investigate.tab import investigate
 from .now import explanation, now
 from .state import LiveState
 from .suggestions import order_dialog, suggestions
@@ -25,15 +27,14 @@ _NOT_REAL = {"recording": "Recorded practice", "backtest": "Backtest (no action 
 
 def one_incident() -> rx.Component:
     """Render one live, practice or recorded incident."""
-    has_model = LiveState.suggestions.investigated | (LiveState.tab == "model")
-    only_if = dict.fromkeys(("evidence", "postmortem", "what-if"), LiveState.about.kind != "fix")
+    tab = rx.el.div(_tab(), class_name="column", data_tab=LiveState.tab)
     shown = rx.el.div(
         TabTitle.create(text=LiveState.head.title),
         _head(),
         approvals(),
         changed_files(),
-        tabs(TABS["incident"], LiveState.tab, "?tab=", "Parts of the incident", model=has_model, **only_if),
-        rx.el.div(_tab(), class_name="column", data_tab=LiveState.tab),
+        _tabs(),
+        OpeningTab.create(tab, placeholder(6), precedence=LiveState.precedence, tab=LiveState.tab),
         rx.cond(people.IS_STORED, people.note()),
         rx.cond(people.IS_REAL, rx.fragment(people.menu(), people.dialogs(), order_dialog(), learning.correction())),
         class_name="incident-page",
@@ -45,6 +46,15 @@ def one_incident() -> rx.Component:
         rx.el.p(rx.el.a("All incidents", href=PATHS["list"])),
     )
     return live_page(PATHS["list"], rx.cond(LiveState.missing != "", unknown, shown))
+
+
+def _tabs() -> rx.Component:
+    has_model = LiveState.suggestions.investigated | (LiveState.tab == "model")
+    only_if = dict.fromkeys(("investigate", "evidence", "postmortem", "what-if"), LiveState.about.kind != "fix")
+    usual = TABS["incident"]
+    orders = ({"investigate": usual["investigate"], **usual}, usual)
+    bars = (tabs(each, LiveState.tab, "?tab=", "Parts of the incident", model=has_model, **only_if) for each in orders)
+    return FirstTab.create(*bars, precedence=LiveState.precedence)
 
 
 def _head() -> rx.Component:
@@ -143,4 +153,4 @@ def _tab() -> rx.Component:
         "what-if": ("What did the decision depend on?", review.what_if()),
     }
     cases = ((tab, rx.fragment(question(asked), content)) for tab, (asked, content) in shown.items())
-    return rx.fragment(rx.match(LiveState.tab, *cases, now()))
+    return rx.fragment(rx.match(LiveState.tab, *cases, ("investigate", investigate()), now()))

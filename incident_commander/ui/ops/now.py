@@ -16,6 +16,7 @@ from ..reflex_internals import by_row
 from .ask import ask
 from .firing import firing, links
 from .incident import also_changed
+from .investigate.clues import clues_panel
 from .investigate.model_steps import model_at_work
 from .learning import cause_controls
 from .people import add_note
@@ -31,8 +32,9 @@ def now() -> rx.Component:
         name="latest",
         aside=add_note(),
     )
-    changed = also_changed(rx.el.a("Show all", href="?tab=evidence", class_name="quiet-button"))
     checking = rx.cond(LiveState.suggestions.running & ~LiveState.suggestions.leads, model_at_work())
+    also = also_changed(rx.el.a("Show all", href="?tab=evidence", class_name="quiet-button"))
+    changed = rx.cond(LiveState.clues, clues_panel(), also)
     return rx.el.div(
         rx.el.div(_answers(), suggestions(first_screen=True), _plots(), _topology(), firing(), class_name="column"),
         rx.el.div(

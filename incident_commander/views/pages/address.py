@@ -1,5 +1,6 @@
 """The addresses of the pages under /ops. A page's address fully determines what the page shows."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import timedelta
@@ -26,8 +27,8 @@ The prefix is followed by the backtest's ID and the name of an episode.
 
 TABS: dict[Page, dict[str, str]] = {
     "incident": {
-        "now": "Now", "evidence": "Evidence", "model": "Model", "decision": "Decision", "timeline": "Timeline",
-        "postmortem": "Postmortem", "what-if": "What if",
+        "now": "Now", "investigate": "Investigate", "evidence": "Evidence", "model": "Model", "decision": "Decision",
+        "timeline": "Timeline", "postmortem": "Postmortem", "what-if": "What if",
     },
     "automation": {
         "trust": "Trust", "backtest": "Backtest", "shadow": "Shadow", "silences": "Silences", "agents": "Agents",
@@ -40,6 +41,11 @@ OF_PERIOD = ("results", "report")
 MORE_RISKS = ("20", "100")
 """The numbers of risks that a viewer can ask for."""
 LONGEST = 200
+MAX_ADDED_METRICS = 24
+_EXPANDABLE = ("alerts", "changes", "metrics", "logs", "facts", "services")
+"""The lists of the Investigate tab that can show more rows."""
+_ITEM_ID = re.compile(r"[\w-]{1,40}", re.ASCII)
+_EPOCH_SECONDS = re.compile(r"[0-9]{1,10}")
 _TEXTS = ("q", "service", "environment")
 _CHOICES = {
     "status": GROUPS,
@@ -82,6 +88,8 @@ class Address:
         tab = query["tab"] if query.get("tab") in tabs else next(iter(tabs), "")
         if tab == "postmortem":
             return cls(page, incident, tab, _version(query))
+        if tab == "investigate":
+            return cls(page, incident, tab, _selection(query))
         if page == "automation" and tab in OF_PERIOD:
             return cls(page, incident, tab, _period(tab, query))
         return cls(page, incident, tab, _filters(query) if page in ("list", "practice") else ())
@@ -123,6 +131,19 @@ def _filters(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     number = query.get("page", "")
     if "status" in found and number.isdecimal() and len(number) < 7 and int(number) > 1:
         found["page"] = str(int(number))
+    return tuple((name, value) for name, value in found.items() if value)
+
+
+def _selection(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
+    """Extract the selection of the Investigate tab from a query."""
+    found = {name: _printable(query.get(name, "")) for name in ("service", "q", "find", "cite")}
+    start, end = query.get("from", ""), query.get("to", "")
+    if _EPOCH_SECONDS.fullmatch(start) and _EPOCH_SECONDS.fullmatch(end) and int(start) < int(end):
+        found |= {"from": start, "to": end}
+    metrics = dict.fromkeys(filter(_ITEM_ID.fullmatch, query.get("metric", "").split(",")))
+    found["metric"] = ",".join(list(metrics)[-MAX_ADDED_METRICS:])
+    found["more"] = ",".join(name for name in _EXPANDABLE if name in query.get("more", "").split(","))
+    found["item"] = query["item"] if _ITEM_ID.fullmatch(query.get("item", "")) else ""
     return tuple((name, value) for name, value in found.items() if value)
 
 

@@ -21,6 +21,9 @@ from ..board import AGENT_RUNS, agent_row
 from ..dashboard.people import responder_of
 from ..dashboard.reading import Dashboard
 from ..insights import insights_view
+from ..investigate.clues import clue_rows
+from ..investigate.selection import Selection
+from ..investigate.tab import investigate_view, precedence
 from ..learning import learning_view
 from ..limited import Within, record_within
 from ..memory import memory_views
@@ -174,6 +177,11 @@ class Pages:
             return OpsView(missing="you do not have access to it. Sign in, or ask an admin for a role for its service")
         asked = await operations.approvals.of_incident(incident)
         view = OpsView(missing="", approvals=approval_rows(asked) if asked else ())
+        view |= OpsView(precedence=precedence(data, awaits_approval=asked is not None))
+        if data.summary is not None:
+            view |= OpsView(clues=clue_rows(data.summary, Selection.of(address)))
+        if address.tab == "investigate":
+            view |= OpsView(investigate=investigate_view(data, address))
         if address.tab == "evidence" and address.within is not None:
             view |= OpsView(insights=OpsView().insights)  # they quote other incidents
         elif address.tab == "evidence":

@@ -1,0 +1,108 @@
+"""Renders the lanes of the Investigate tab below their shared time axis."""
+
+import reflex as rx
+
+from ....views.charts import Tick
+from ....views.investigate.axis import MIN_SECONDS
+from ....views.investigate.lanes import Lane, Marker
+from ....views.investigate.tab import Filter
+from ....views.pages.address import LONGEST
+from ...components.badges import provenance
+from ...components.icons import icon
+from ..state import LiveState
+from .browser import Board, SearchField
+from .links import selection_link
+from .rows import item_row
+
+_KEYS = "The arrow keys move the cursor. Hold Shift to mark a range, and press Enter to select it. Escape resets it."
+
+
+def board() -> rx.Component:
+    """Render the axis, the alert's metric, the changes, the metrics, the logs and the other findings."""
+    view, about = LiveState.investigate, LiveState.about
+    markers = rx.el.div(
+        rx.foreach(view.changes.markers, _marker),
+        rx.el.span(class_name="lane-reading", aria_hidden="true"),
+        class_name="lane-plot lane-markers",
+    )
+    return Board.create(
+        _axis(),
+        rx.cond(view.alerts.rows, _lane("alerts", "Alert", view.alerts)),
+        _lane("changes", "Changes", view.changes, markers),
+        _lane("metrics", "Metrics", view.metrics, _search("find", "Find a metric", "Find a metric by name")),
+        _lane("logs", "Logs", view.logs, _search("q", "Search the logs", "Search the logs: timeout db | refused")),
+        rx.cond(view.facts.rows, _lane("facts", "Other findings", view.facts)),
+        rx.el.p(
+            rx.cond(about.source_kind != "", provenance(about.source_kind, about.source)),
+            view.coverage,
+            class_name="row-meta",
+            id="coverage",
+        ),
+        axis=view.axis,
+        focused=view.focused,
+        min_seconds=MIN_SECONDS,
+    )
+
+
+def _axis() -> rx.Component:
+    view = LiveState.investigate
+    hint = rx.el.span("Drag across a plot to select a time range", class_name="muted")
+    return rx.el.div(
+        rx.el.div(rx.cond(view.filters, rx.foreach(view.filters, _filter), hint), class_name="applied-filters"),
+        rx.el.div(
+            rx.el.span("Onset", class_name="axis-mark", data_mark="onset"),
+            rx.el.span("Alert", class_name="axis-mark", data_mark="alert"),
+            rx.foreach(view.axis.ticks, _tick),
+            rx.el.span(class_name="lane-reading"),
+            class_name="lane-plot",
+            id="time-axis",
+            role="slider",
+            tab_index=0,
+            aria_label="Time cursor",
+            aria_describedby="axis-keys",
+            aria_valuemin=0,
+            aria_valuemax=100,
+            aria_valuenow=0,
+        ),
+        rx.el.span(view.axis.zone_name, class_name="axis-zone"),
+        rx.el.p(_KEYS, id="axis-keys"),
+        class_name="axis",
+    )
+
+
+def _filter(applied: Filter) -> rx.Component:
+    return selection_link(
+        rx.el.span(applied.label), icon("x"), href=applied.href, aria_label=f"Remove the filter {applied.label}"
+    )
+
+
+def _tick(tick: Tick) -> rx.Component:
+    return rx.el.span(tick.text, class_name="axis-tick", custom_attrs={"style": rx.Var.create({"left": f"{tick.at}%"})})
+
+
+def _marker(marker: Marker) -> rx.Component:
+    """Render a shortcut for the pointer. With the keyboard, the same events are reached through the lane's rows."""
+    return rx.el.span(
+        class_name="lane-marker",
+        data_href=marker.href,
+        data_at=marker.at,
+        data_text=marker.text,
+        custom_attrs={"style": rx.Var.create({"left": f"{marker.at}%"})},
+    )
+
+
+def _search(name: str, label: str, hint: str) -> rx.Component:
+    field = SearchField.create(name=name, label=label, hint=hint, max_length=LONGEST)
+    return rx.el.div(icon("search"), field, class_name="search-field")
+
+
+def _lane(name: str, title: str, lane: Lane, *controls: rx.Component) -> rx.Component:
+    return rx.el.section(
+        rx.el.header(rx.el.h2(title, id=f"lane-{name}-title"), *controls),
+        rx.el.ul(rx.foreach(lane.rows, item_row)),
+        rx.el.p(lane.note, class_name="empty", role="status"),
+        rx.cond(lane.more != "", selection_link(lane.more, href=lane.more_href, class_name="quiet-button lane-more")),
+        id=f"lane-{name}",
+        class_name="board-lane",
+        aria_labelledby=f"lane-{name}-title",
+    )

@@ -1,0 +1,8 @@
+"""The link that changes the selection of the Investigate tab."""
+
+import reflex as rx
+
+
+def selection_link(*children: rx.Component | str, href: str, **attributes: object) -> rx.Component:
+    """Render a link to another selection. Following it keeps the scroll position."""
+    return rx.el.a(*children, href=href, prevent_scroll_reset=True, **attributes)

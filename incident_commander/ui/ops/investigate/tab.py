@@ -1,0 +1,71 @@
+"""The Investigate tab: what was read, the first clues, the services, and all telemetry on one time axis."""
+
+import reflex as rx
+
+from ...components.icons import icon
+from ...components.panels import muted, panel
+from ..now import explanation
+from ..state import LiveState
+from .board import board
+from .clues import clues
+from .service_map import service_map
+
+
+def investigate() -> rx.Component:
+    """Render the tab, or the reason why it has nothing to show."""
+    view = LiveState.investigate
+    first_clues = rx.cond(LiveState.clues, panel("Look at these first", clues(), name="first-clues"))
+    shown = rx.fragment(rx.el.div(first_clues, service_map(), class_name="clues-and-map"), board())
+    return rx.el.div(
+        _state(),
+        rx.cond(view.overview.unread != "", _overview()),
+        rx.cond(view.nothing != "", _nothing(), shown),
+        class_name="investigate",
+    )
+
+
+def _state() -> rx.Component:
+    step = LiveState.precedence.next_step
+    line = rx.el.p(
+        rx.el.span(rx.el.strong("The root cause is not known."), " ", step),
+        rx.el.a("See the status", href="?tab=now"),
+        id="investigate-state",
+    )
+    return rx.cond(step != "", line)
+
+
+def _overview() -> rx.Component:
+    view = LiveState.investigate
+    overview = view.overview
+    gaps = rx.el.details(rx.el.summary(overview.unread), rx.el.ul(rx.foreach(overview.gaps, lambda gap: rx.el.li(gap))))
+    return rx.el.section(
+        rx.el.dl(
+            _line("triangle-alert", "Abnormal", overview.abnormal, "abnormal"),
+            _line("check", "Normal", overview.normal, "normal"),
+            _line(
+                "eye-off",
+                "Not read",
+                rx.cond(overview.gaps, gaps, rx.el.span(overview.unread)),
+                rx.cond(overview.has_failures, "failed", "unread"),
+            ),
+        ),
+        rx.foreach(view.notices, lambda notice: rx.el.p(icon("info"), notice, class_name="overview-notice")),
+        id="overview",
+        class_name="panel",
+        aria_label="What was read",
+    )
+
+
+def _line(symbol: str, name: str, value: rx.Component | str, state: rx.Var[str] | str) -> rx.Component:
+    return rx.el.div(rx.el.dt(icon(symbol), name), rx.el.dd(value), data_state=state)
+
+
+def _nothing() -> rx.Component:
+    view = LiveState.investigate
+    return rx.el.section(
+        rx.el.h2(view.nothing),
+        rx.cond(view.nothing_detail != "", muted(view.nothing_detail)),
+        explanation(LiveState.about.blind),
+        id="nothing-to-investigate",
+        class_name="panel nothing",
+    )

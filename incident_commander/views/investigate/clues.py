@@ -1,0 +1,75 @@
+"""Describes the first clues of a summary in plain words."""
+
+from ...domain.base import Value
+from ...domain.telemetry_summary import Item, LogItem, MetricItem, TelemetrySummary
+from ...domain.texts import wording as text
+from .axis import Axis
+from .filtering import best_line
+from .rows import EVENT_NAMES
+from .selection import Selection
+
+MAX_CLUES = 3
+_MAX_CHARACTERS = 240
+"""The length of a clue's sentence, and that of its quotation. The item's row has the whole text."""
+_TRENDS = {
+    "new": "began to log this",
+    "rising": "logs this more often than before",
+    "stopped": "no longer logs this",
+    "usual": "logs this",
+}
+
+
+class ClueRow(Value):
+    """A sentence about an item, the log line or the metric that it rests on, and the address of the item."""
+
+    id: str
+    text: str
+    quote: str
+    began: str
+    href: str
+
+
+def clue_rows(summary: TelemetrySummary, selection: Selection) -> tuple[ClueRow, ...]:
+    """Return the clues that a person should look at first. The filters do not change them."""
+    axis = Axis.of(summary)
+    items = filter(None, map(summary.item, summary.clues[:MAX_CLUES]))
+    return tuple(_clue_row(item, axis, selection) for item in items)
+
+
+def _clue_row(item: Item, axis: Axis, selection: Selection) -> ClueRow:
+    match item.kind:
+        case "metric":
+            said, quote = _of_metric(item)
+        case "log":
+            said, quote = _of_log(item, axis)
+        case "event":
+            said, quote = EVENT_NAMES[item.event] + (f" in {item.service}" if item.service else ""), item.text
+        case "fact":
+            is_named = item.service is None or item.service in item.text
+            said, quote = item.text if is_named else f"{item.service}: {item.text}", ""
+    return ClueRow(
+        id=item.id,
+        text=text.one_line(said, _MAX_CHARACTERS),
+        quote=text.one_line(quote, _MAX_CHARACTERS),
+        began=axis.clock(item.began) if item.began else "",
+        href=selection.href(item=item.id),
+    )
+
+
+def _of_metric(item: MetricItem) -> tuple[str, str]:
+    metric = f"A metric of {item.service}" if item.service else "A metric"
+    if item.before and item.since and item.before != item.since:
+        change = f"went from {item.before} to {item.since}"
+    elif item.before and not item.since:
+        change = "is no longer reported"
+    elif item.since and not item.before:
+        change = f"appeared with the value {item.since}"
+    else:
+        change = "changed"
+    return (item.meaning, f"{item.name} {change}") if item.meaning else (f"{metric} {change}", item.name)
+
+
+def _of_log(item: LogItem, axis: Axis) -> tuple[str, str]:
+    line = best_line(item, axis)
+    trend = _TRENDS["usual" if item.before is None else item.trend]
+    return item.meaning or f"{item.service or 'A service'} {trend}", line.text if line else item.template

@@ -1,0 +1,155 @@
+"""Chooses and orders the rows of each lane of the Investigate tab."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from ...domain.base import Value
+from ...domain.telemetry_summary import Item, TelemetrySummary
+from ...domain.texts import wording as text
+from .axis import Axis
+from .filtering import is_in_range, log_matches, metric_matches
+from .overview import why_unread
+from .rows import EVENT_NAMES, ItemRow, item_row
+from .selection import Selection
+
+MAX_ROWS = {"alerts": 1, "changes": 3, "metrics": 12, "logs": 6, "facts": 4}
+"""The number of rows with which each lane opens."""
+MAX_EXPANDED_ROWS = 60
+_MAX_MARKERS = 60
+_MAX_MARKER_CHARACTERS = 80
+_NOTHING_MATCHES = "Nothing that is stored matches this selection."
+
+
+class Marker(Value):
+    """An event on the time axis, `at` percent from the left."""
+
+    at: float
+    text: str
+    href: str
+
+
+class Lane(Value):
+    """The rows of one kind.
+
+    Attributes:
+        note: Why there are no rows, or why some may be missing.
+        more, more_href: The label and the address of the link that shows more rows, or fewer.
+        markers: The events of the lane, including those that have no row.
+    """
+
+    rows: tuple[ItemRow, ...] = ()
+    note: str = ""
+    more: str = ""
+    more_href: str = ""
+    markers: tuple[Marker, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Lanes:
+    """Builds the lanes for one selection. Each lane shows its most telling items, and the linked item in any case."""
+
+    summary: TelemetrySummary
+    selection: Selection
+    axis: Axis
+
+    def alerts(self) -> Lane:
+        """Return the metrics of the alerts. They are never filtered, because the other rows are compared with them."""
+        items = [item for item in self.summary.items if item.kind == "metric" and item.alert]
+        return self._lane("alerts", items, items)
+
+    def changes(self) -> Lane:
+        """Return the deployments, restarts and other events, in the order in which they happened."""
+        stored = [item for item in self.summary.items if item.kind == "event"]
+        found = [item for item in stored if self._is_selected(item)]
+        markers = (
+            Marker(
+                at=self.axis.percent(item.began.timestamp()),
+                text=text.one_line(f"{EVENT_NAMES[item.event]}: {item.service or item.text}", _MAX_MARKER_CHARACTERS),
+                href=self.selection.href(item=item.id),
+            )
+            for item in found
+            if item.began and self.axis.contains(item.began)
+        )
+        lane = self._lane("changes", stored, found, is_in_time_order=True)
+        note = self._note(lane, "changes", _NOTHING_MATCHES if stored else "No change was reported for this time.")
+        return lane.updated({"markers": tuple(markers)[:_MAX_MARKERS], "note": note})
+
+    def metrics(self) -> Lane:
+        """Return the metrics that changed, in the order in which they began, or those that the search finds."""
+        search = self.selection.metric_search
+        stored = [item for item in self.summary.items if item.kind == "metric" and not item.alert]
+        if search:
+            found = [
+                item for item in stored if metric_matches(item, search) and self.selection.includes_service_of(item)
+            ]
+            lane = self._lane("metrics", stored, found)
+        else:
+            found = [item for item in stored if self._is_selected(item)]
+            changed = found if self.axis.is_selected else [item for item in found if self._stands_out(item)]
+            lane = self._lane("metrics", stored, found, changed, is_in_time_order=True)
+        empty = "None of these metrics changed." if found else _NOTHING_MATCHES
+        return lane.updated({"note": self._note(lane, "metrics", empty if stored else "No other metrics are stored.")})
+
+    def logs(self) -> Lane:
+        """Return the new, rising and stopped log patterns, or those that the search finds."""
+        search = self.selection.log_search
+        stored = [item for item in self.summary.items if item.kind == "log"]
+        found = [item for item in stored if self._is_selected(item) and log_matches(item, search)]
+        changed = [item for item in found if search or item.trend != "usual" or self._stands_out(item)]
+        lane = self._lane("logs", stored, found, changed)
+        empty = "No log pattern is new, rising or stopped." if found else _NOTHING_MATCHES
+        return lane.updated({"note": self._note(lane, "logs", empty if stored else "No log lines are stored.")})
+
+    def facts(self) -> Lane:
+        """Return the abnormal states that have no plot."""
+        stored = [item for item in self.summary.items if item.kind == "fact"]
+        return self._lane("facts", stored, [item for item in stored if self._is_selected(item)])
+
+    def _is_selected(self, item: Item) -> bool:
+        return self.selection.includes_service_of(item) and is_in_range(item, self.axis)
+
+    def _stands_out(self, item: Item) -> bool:
+        return item.weight > 0 or item.id in self.summary.queried
+
+    def _note(self, lane: Lane, signal: str, if_empty: str) -> str:
+        return "" if lane.rows else text.paragraph(if_empty, why_unread(self.summary, signal))
+
+    def _lane(
+        self,
+        name: str,
+        stored: Sequence[Item],
+        found: Sequence[Item],
+        notable: Sequence[Item] | None = None,
+        *,
+        is_in_time_order: bool = False,
+    ) -> Lane:
+        """Return a lane that opens with the first `notable` items, and can be expanded to all that were `found`.
+
+        Expanding a lane adds rows below the first ones, so that nothing moves under the reader.
+        """
+        first = list((found if notable is None else notable)[: MAX_ROWS[name]])
+        if is_in_time_order:
+            first.sort(key=lambda item: item.began.timestamp() if item.began else math.inf)
+        first_ids = {item.id for item in first}
+        others = [item for item in found if item.id not in first_ids]
+        is_expanded = name in self.selection.expanded
+        shown = [*first, *(others[:MAX_EXPANDED_ROWS] if is_expanded else ())]
+        shown_ids = {item.id for item in shown}
+        wanted = (*self.selection.added, self.selection.item)
+        shown += (item for item in stored if item.id in wanted and item.id not in shown_ids)
+        return Lane(
+            rows=tuple(item_row(item, self.axis, self.selection) for item in shown),
+            more=_more(len(others), is_expanded),
+            more_href=self.selection.toggled("more", name),
+        )
+
+
+def _more(others: int, is_expanded: bool) -> str:
+    if not others:
+        return ""
+    if others <= MAX_EXPANDED_ROWS:
+        return "Show fewer" if is_expanded else f"Show {others} more"
+    if is_expanded:
+        return f"Show fewer (select a service or search to find the other {others - MAX_EXPANDED_ROWS:,})"
+    return f"Show {MAX_EXPANDED_ROWS} more of {others:,}"

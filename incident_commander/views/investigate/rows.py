@@ -1,0 +1,168 @@
+"""Turns the items of a summary into the rows of the Investigate tab."""
+
+from ...domain.base import Value
+from ...domain.telemetry_summary import EventItem, EventKind, FactItem, Item, LogItem, MetricItem
+from ...domain.texts import wording as text
+from .axis import Axis
+from .filtering import best_line, compared, lines_in_range
+from .plots import Plot, bar_plot, line_plot
+from .selection import Selection
+
+EVENT_NAMES: dict[EventKind, str] = {
+    "deploy": "Deployment",
+    "commit": "Commit",
+    "flag": "Feature flag",
+    "config": "Configuration",
+    "scaling": "Scaling",
+    "restart": "Restart",
+    "host": "Host change",
+}
+ORIGIN_NAMES = {"cluster": "Kubernetes", "account": "AWS", "host": "Host", "traces": "Traces", "provider": "Provider"}
+ERROR_LEVELS = ("error", "fatal", "critical")
+_MAX_QUOTED_CHARACTERS = 320
+"""The length of the line that a closed row quotes. The open row has the whole line."""
+
+
+class LineRow(Value):
+    """A real log line and its time."""
+
+    at: str
+    text: str
+
+
+class ItemRow(Value):
+    """One metric, log pattern, event or fact.
+
+    Attributes:
+        tone: `alert`, `bad`, `changed`, `event` or `normal`, which sets the colour of its plot and its badge.
+        badge: What kind of row it is, such as `New` or `Deployment`.
+        title: The name of a metric, or the text of an event or a fact.
+        figures: Its values or counts before and since the onset, or those for the selected time range.
+        began: The time at which it happened or began to be abnormal. `at` is that time's place on the axis, in percent.
+        quote: The log line that is shown while the row is closed.
+        notes, template, lines: What is shown when the row is opened.
+        href, service_href: The addresses that link to this item, and that select its service.
+        link: The URL of its query in the source's own interface.
+        add_href: The address that adds a metric to the plots, or removes it if `is_added`. It may be empty.
+    """
+
+    id: str = ""
+    kind: str = ""
+    tone: str = "normal"
+    service: str = ""
+    badge: str = ""
+    title: str = ""
+    figures: str = ""
+    began: str = ""
+    at: float = -1
+    plot: Plot = Plot()
+    quote: str = ""
+    notes: tuple[str, ...] = ()
+    template: str = ""
+    lines: tuple[LineRow, ...] = ()
+    href: str = ""
+    service_href: str = ""
+    link: str = ""
+    source: str = ""
+    add_href: str = ""
+    is_added: bool = False
+
+
+def item_row(item: Item, axis: Axis, selection: Selection) -> ItemRow:
+    """Return the row of an item, drawn on the axis."""
+    row = ItemRow(
+        id=item.id,
+        kind=item.kind,
+        service=item.service or "",
+        began=axis.clock(item.began) if item.began else "",
+        at=axis.percent(item.began.timestamp()) if item.began else -1,
+        notes=(f"This points at {item.about}.",) if item.about and item.about != item.service else (),
+        href=selection.href(item=item.id),
+        service_href=selection.href(service=item.service)
+        if item.service and not selection.is_service(item.service)
+        else "",
+        link=item.link if item.link.startswith(("https://", "http://")) else "",
+        source=item.source,
+    )
+    match item.kind:
+        case "metric":
+            return _metric_row(row, item, axis, selection)
+        case "log":
+            return _log_row(row, item, axis, selection)
+        case "event":
+            return _event_row(row, item)
+        case "fact":
+            return _fact_row(row, item)
+
+
+def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection) -> ItemRow:
+    is_added, tone = item.id in selection.added, "changed" if item.weight else "normal"
+    plot = line_plot(item.trace, axis, item.threshold, is_abnormal=item.weight > 0)
+    figures = _metric_figures(item, axis)
+    if item.threshold is not None:
+        figures += f", threshold {text.quantity(item.threshold, item.trace.unit)}"
+    can_be_added = is_added or (selection.metric_search and not item.alert)
+    return row.updated(
+        {
+            "tone": "alert" if item.alert else tone,
+            "badge": item.alert,
+            "title": item.name,
+            "figures": figures,
+            "plot": plot,
+            "notes": tuple(filter(None, (text.as_sentence(item.meaning), item.help, plot.label, *row.notes))),
+            "add_href": selection.toggled("metric", item.id) if can_be_added else "",
+            "is_added": is_added,
+        }
+    )
+
+
+def _metric_figures(item: MetricItem, axis: Axis) -> str:
+    before, since = item.before, item.since
+    if axis.is_selected and (comparison := compared(item, axis)):
+        before, since = (text.quantity(each, item.trace.unit) for each in (comparison.before, comparison.during))
+    return before if before == since else f"{before or 'no data'} → {since or 'no data'}"
+
+
+def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> ItemRow:
+    line = best_line(item, axis, selection.log_search)
+    tone = "bad" if item.level.lower() in ERROR_LEVELS else "changed"
+    notes = [text.as_sentence(item.meaning), _totals(item), *row.notes]
+    if item.is_sampled:
+        notes.append("The source may have more of these lines than were read.")
+    return row.updated(
+        {
+            "tone": "normal" if item.trend == "usual" else tone,
+            "badge": f"{item.trend.capitalize()} {item.level.lower()}".strip(),
+            "figures": _log_figures(item, axis),
+            "plot": bar_plot(item.counts, axis) if item.counts else Plot(),
+            "quote": text.one_line(line.text if line else item.template, _MAX_QUOTED_CHARACTERS),
+            "notes": tuple(filter(None, notes)),
+            "template": item.template if all(each.text != item.template for each in item.lines) else "",
+            "lines": tuple(LineRow(at=axis.clock(each.at), text=each.text) for each in item.lines),
+        }
+    )
+
+
+def _log_figures(item: LogItem, axis: Axis) -> str:
+    if axis.is_selected and (count := lines_in_range(item, axis)) is not None:
+        return f"{text.counted(count, 'line')} in this range"
+    since = text.counted(item.since, "line")
+    return since if item.before is None else f"{item.before:,} → {since}"
+
+
+def _totals(item: LogItem) -> str:
+    since = f"Since the onset: {text.counted(item.since, 'line')}."
+    if item.before is None:
+        return f"{since} No earlier log was read, so these lines may be usual."
+    return f"Before the onset: {text.counted(item.before, 'line')}. {since}"
+
+
+def _event_row(row: ItemRow, item: EventItem) -> ItemRow:
+    reference = (f"Reference: {item.reference}",) if item.reference else ()
+    return row.updated(
+        {"tone": "event", "badge": EVENT_NAMES[item.event], "title": item.text, "notes": (*reference, *row.notes)}
+    )
+
+
+def _fact_row(row: ItemRow, item: FactItem) -> ItemRow:
+    return row.updated({"tone": "changed", "badge": ORIGIN_NAMES[item.origin], "title": item.text})

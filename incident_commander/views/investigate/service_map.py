@@ -1,0 +1,76 @@
+"""Builds the map of services, on which the viewer selects one."""
+
+from ...domain.base import Value
+from ...domain.telemetry_summary import ServiceSummary, TelemetrySummary
+from ..pages.topology import MOST_NODES, Node, TopologyView, laid_out
+from .selection import Selection
+
+_MAX_LISTED, _MAX_EXPANDED = 14, 200
+"""The number of services that are shown at first, and after the viewer has asked for more."""
+_STATES = {"alerting": "alerting", "abnormal": "abnormal", "unread": "no telemetry", "normal": "normal"}
+"""The words for each state, beginning with the state that matters most."""
+
+
+class ServiceRow(Value):
+    """A service that can be selected. If it is on the drawing, `x` and `y` locate its centre, in percent."""
+
+    name: str
+    state: str
+    note: str
+    href: str
+    is_selected: bool
+    x: float = 0
+    y: float = 0
+
+
+class ServiceMap(Value):
+    """The services with known calls between them as a drawing, and the others as a list.
+
+    Attributes:
+        graph: The edges and the size of the drawing. Its nodes are in `drawn`.
+        more, more_href: The label and the address of the link that lists more services, or fewer.
+    """
+
+    graph: TopologyView = TopologyView()
+    drawn: tuple[ServiceRow, ...] = ()
+    listed: tuple[ServiceRow, ...] = ()
+    more: str = ""
+    more_href: str = ""
+
+
+def service_map(summary: TelemetrySummary, selection: Selection) -> ServiceMap:
+    """Return the map. A service keeps its place when it is selected."""
+    services = sorted(summary.services, key=lambda service: list(_STATES).index(_state(service)))
+    connected = {name for call in summary.calls for name in call}
+    candidates = [service.name for service in services if service.name in connected][:MOST_NODES]
+    calls = [call for call in summary.calls if {*call} <= {*candidates} and call[0] != call[1]]
+    names = [name for name in candidates if any(name in call for call in calls)]
+    graph = laid_out(dict.fromkeys(names, ("near", "")), calls, summary.assumed_calls) if calls else TopologyView()
+    by_name: dict[str, ServiceSummary] = {service.name: service for service in services}
+    others = [service for service in services if service.name not in names]
+    room, is_expanded = _MAX_LISTED - len(names), "services" in selection.expanded
+    listed = others[: _MAX_EXPANDED if is_expanded else room]
+    more = "Show fewer" if is_expanded else f"Show {min(len(others), _MAX_EXPANDED) - room} more"
+    return ServiceMap(
+        graph=graph.updated({"nodes": (), "path": ()}),
+        drawn=tuple(_row(by_name[node.name], selection, node) for node in graph.nodes),
+        listed=tuple(_row(service, selection) for service in listed),
+        more=more if len(others) > room else "",
+        more_href=selection.toggled("more", "services"),
+    )
+
+
+def _state(service: ServiceSummary) -> str:
+    return "alerting" if service.is_alerting else service.state
+
+
+def _row(service: ServiceSummary, selection: Selection, node: Node | None = None) -> ServiceRow:
+    is_selected = selection.is_service(service.name)
+    row = ServiceRow(
+        name=service.name,
+        state=_state(service),
+        note=_STATES[_state(service)],
+        href=selection.href(service="" if is_selected else service.name),
+        is_selected=is_selected,
+    )
+    return row.updated({"x": node.x, "y": node.y}) if node else row

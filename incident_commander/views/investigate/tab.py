@@ -1,0 +1,153 @@
+"""Builds the Investigate tab, and decides whether an incident's page opens with it."""
+
+from ...domain.base import Value
+from ...domain.telemetry_summary import TelemetrySummary
+from ...domain.texts import wording as text
+from ...paging.incident_text import next_step
+from ..pages.address import Address
+from ..pages.incident_data import IncidentData
+from .axis import Axis, AxisView
+from .lanes import Lane, Lanes
+from .overview import OverviewView, overview_view
+from .selection import Selection
+from .service_map import ServiceMap, service_map
+
+_NOT_FOUND = "The linked item is not shown. It is no longer stored, or it belongs to a service that you cannot read."
+_ONLY_OWN_SERVICES = "You see only the services that you have access to."
+
+
+class Precedence(Value):
+    """Whether Investigate is the first tab of an incident, and whether an address without a tab opens it.
+
+    `next_step` is the step that the tab shows while the incident is open and its cause is not known.
+    """
+
+    is_first: bool = False
+    opens: bool = False
+    next_step: str = ""
+
+
+class Filter(Value):
+    """A filter that is applied, and the address that removes it."""
+
+    label: str
+    href: str
+
+
+class InvestigateView(Value):
+    """The Investigate tab for one selection.
+
+    Attributes:
+        nothing, nothing_detail: The heading and the explanation that replace the tab if there is nothing to show.
+        notices: What a reader must know before trusting the rows, such as that only a part was stored.
+        focused: The ID of the item that the page scrolls to.
+        coverage: How much of the telemetry that was read is stored.
+    """
+
+    nothing: str = ""
+    nothing_detail: str = ""
+    notices: tuple[str, ...] = ()
+    overview: OverviewView = OverviewView()
+    services: ServiceMap = ServiceMap()
+    filters: tuple[Filter, ...] = ()
+    axis: AxisView = AxisView()
+    alerts: Lane = Lane()
+    changes: Lane = Lane()
+    metrics: Lane = Lane()
+    logs: Lane = Lane()
+    facts: Lane = Lane()
+    focused: str = ""
+    coverage: str = ""
+
+
+def investigate_view(data: IncidentData, address: Address) -> InvestigateView:
+    """Return the tab for the selection in the address. It reads only the stored summary, and never a source."""
+    summary, selection = data.summary, Selection.of(address)
+    if summary is None or not summary.items:
+        nothing, detail = _why_nothing(data, address)
+        overview = overview_view(summary) if summary and summary.gaps else OverviewView()
+        return InvestigateView(nothing=nothing, nothing_detail=detail, overview=overview)
+    axis = Axis.of(summary, selection.period)
+    lanes = Lanes(summary, selection, axis)
+    return InvestigateView(
+        notices=_notices(data, summary, selection, axis),
+        overview=overview_view(summary),
+        services=service_map(summary, selection),
+        filters=_filters(selection, axis),
+        axis=axis.view(summary.onset, data.record.began_at),
+        alerts=lanes.alerts(),
+        changes=lanes.changes(),
+        metrics=lanes.metrics(),
+        logs=lanes.logs(),
+        facts=lanes.facts(),
+        focused=selection.item if summary.item(selection.item) else "",
+        coverage=_coverage(summary),
+    )
+
+
+def precedence(data: IncidentData, *, awaits_approval: bool) -> Precedence:
+    """Put Investigate first if a diagnosis with telemetry has found no cause, and no model or person has named one."""
+    record, opinion = data.record, data.record.model_opinion
+    if record.diagnosis is None or record.incident.risk is not None:
+        return Precedence()
+    is_known = record.diagnosis.cause is not None or record.label is not None or (opinion is not None and opinion.leads)
+    if is_known or data.is_blind:
+        return Precedence()
+    if record.incident.ended_at is not None:
+        return Precedence(is_first=True)
+    has_clues = data.summary is not None and bool(data.summary.clues)
+    return Precedence(
+        is_first=True, opens=has_clues and not awaits_approval, next_step=text.full_stop(next_step(record))
+    )
+
+
+def _why_nothing(data: IncidentData, address: Address) -> tuple[str, str]:
+    if data.record.incident.risk is not None:
+        return "There is nothing to investigate", "This page follows the fix of a risk, and is not an incident."
+    if data.is_blind:
+        return "There is no telemetry for this incident", ""
+    if _is_being_summarised(data):
+        return "The telemetry is being read", "Metrics, logs and changes appear here when the diagnosis has finished."
+    if address.within is not None:
+        return "There is no telemetry that you can read", f"{_ONLY_OWN_SERVICES} Sign in, or ask an admin for a role."
+    return "No telemetry is stored for this incident", "This does not mean that its services were healthy."
+
+
+def _is_being_summarised(data: IncidentData) -> bool:
+    return data.record.incident.status == "open" and (data.summary is None or data.summary.is_partial)
+
+
+def _notices(data: IncidentData, summary: TelemetrySummary, selection: Selection, axis: Axis) -> tuple[str, ...]:
+    notices = []
+    if _is_being_summarised(data):
+        notices.append("The logs and the other metrics appear here when they have been summarised.")
+    elif summary.is_partial:
+        notices.append("Only the plots and changes of the diagnosis are stored for this incident, and not its logs.")
+    if selection.address.within is not None:
+        notices.append(_ONLY_OWN_SERVICES)
+    if selection.period and not axis.is_selected:
+        notices.append("No telemetry is stored for the time range in this link, so all of the stored time is shown.")
+    if selection.item and summary.item(selection.item) is None:
+        notices.append(_NOT_FOUND)
+    return tuple(notices)
+
+
+def _filters(selection: Selection, axis: Axis) -> tuple[Filter, ...]:
+    filters = []
+    if selection.service:
+        filters.append(Filter(label=selection.service, href=selection.href(service="")))
+    if axis.is_selected:
+        filters.append(Filter(label=axis.text, href=selection.href(**{"from": "", "to": ""})))
+    return tuple(filters)
+
+
+def _coverage(summary: TelemetrySummary) -> str:
+    collected = [item for item in summary.items if item.id not in summary.queried or item.weight]
+    series = sum(item.kind == "metric" for item in collected)
+    lines = sum(len(item.lines) for item in collected if item.kind == "log")
+    parts = []
+    if series < summary.series_read:
+        parts.append(f"{series:,} of the {summary.series_read:,} series")
+    if lines < summary.lines_read:
+        parts.append(f"{lines:,} of the {summary.lines_read:,} log lines")
+    return f"Searches cover only what is stored: {text.listed(parts)} that were read." if parts else ""
