@@ -28,6 +28,7 @@ from .decision import (
 from .findings import ChangedRow, DefectRow, GapRow, HypothesisRow, PredictionRow
 from .incident import StageRow
 from .insights import InsightsView
+from .investigate.citations import OpenedCitation
 from .investigate.clues import ClueRow
 from .investigate.tab import InvestigateView, Precedence
 from .learning import LabelView, LearningView
@@ -212,6 +213,7 @@ class OpsView(Value):
     model_traces: tuple[TraceRow, ...] = ()
     without_trace: str = ""
     model_work: ModelWork = ModelWork()
+    citation: OpenedCitation = OpenedCitation()
     pinned: tuple[str, ...] = ()
     plots: tuple[ChartView, ...] = ()
     topology: TopologyView = TopologyView()

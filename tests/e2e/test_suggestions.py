@@ -1,7 +1,6 @@
 """From a scripted model's investigation on the dashboard to a person's order, with Prometheus and a runbook."""
 
 import json
-import re
 import threading
 import time
 from dataclasses import dataclass, field
@@ -22,6 +21,7 @@ from tests.running import wait_until
 pytestmark = [pytest.mark.e2e, pytest.mark.loopback, pytest.mark.full]
 
 HOSTILE = "<img src=x onerror=document.title=name> [a link](javascript:alert) **bold** " + "wide" * 30
+STEPS = ["Compared the metrics of orders", "Made a claim that was rejected"]
 POLICY = 'name = "team"\n[[rules]]\nid = "ask"\nactions = ["restart"]\ndecision = "needs_approval"\n'
 
 
@@ -110,12 +110,34 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     incident = server.post("/api/alerts/alertmanager", alert).json()["outcomes"][0]["incident_id"]
 
     card = page.locator(".agent-cards [data-agent=diagnosis]")
-    expect(card.locator(".agent-steps li")).to_have_text([re.compile("^Called "), "Claim rejected"])
+    expect(card.locator(".agent-steps li")).to_contain_text(STEPS)
     expect(card).to_contain_text("The model is investigating.")
+    page.goto(f"{server.url}/ops/incidents/{incident}?tab=now")
+    expect(page.locator("#suggestions .model-steps li")).to_contain_text(STEPS)
+    page.get_by_role("link", name="Investigate", exact=True).first.click()
+    work = page.locator("#model-at-work")
+    expect(work.get_by_role("log").locator("li")).to_contain_text(STEPS)
+    height = work.bounding_box()["height"]
     model.may_answer.set()
-    expect(card).to_contain_text("The model suggests a problem in orders")
+    expect(work.locator(".model-status")).to_contain_text("The model suggests a problem in orders")
+    assert work.bounding_box()["height"] == height
 
     sign_in(page, remember=True)
+    work.get_by_text("Show all steps and the cited lines").click()
+    work.get_by_role("link", name="Open in Investigate").click()
+    item = page.locator(".item[aria-current=true]")
+    expect(item.locator(".opened-citation")).to_be_in_viewport()
+    expect(item.get_by_role("img", name="Plot.")).to_be_in_viewport()
+    item.get_by_role("button", name="Pin to the timeline").click()
+    expect(item.get_by_role("button", name="Unpin")).to_be_focused()
+    assert axe(page) == []
+    page.get_by_role("link", name="Timeline", exact=True).click()
+    pin = page.locator(".timeline [data-kind=pin]")
+    expect(pin).to_contain_text("Pinned by Ada Lovelace")
+    pin.get_by_role("link", name="Metric in orders").click()
+    item.get_by_role("button", name="Unpin").click()
+    expect(item.get_by_role("button", name="Pin to the timeline")).to_be_visible()
+
     page.goto(f"{server.url}/transparency")
     page.locator("#recordings summary").click()
     page.locator(f"[data-incident='{incident}']").get_by_role("link", name="Investigation by the model").click()
@@ -130,7 +152,7 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     page.get_by_role("link", name="Now", exact=True).click()
     suggested = page.locator("#suggestions")
     expect(suggested).to_contain_text(HOSTILE)
-    expect(suggested.locator("img, .suggested-causes a")).to_have_count(0)
+    expect(suggested.locator("img, .suggested-causes a:not([href*='tab=investigate&cite='])")).to_have_count(0)
     expect(suggested.locator(".cited")).to_contain_text("From the changed metrics")
     expect(page.locator("#answers")).to_contain_text("The model suggests a problem in orders")
     assert axe(page) == []

@@ -81,6 +81,9 @@ async def test_a_pin_is_in_the_timeline_at_its_own_time_and_outlasts_the_summary
     assert (oldest.title, oldest.quotation, oldest.actor) == ("Log pattern in cart", HOSTILE, "Pinned by Ada")
     assert oldest.detail == "The log had 41 such lines after the problem began, and 0 before."
 
+    linked = (await cart.tab("investigate", item="log")).investigate
+    assert (linked.focused, [row.quote for row in linked.logs.rows]) == ("log", [HOSTILE])
+
     await cart.run("unpin", "log")
     await cart.run("unpin", "log")
     assert (await cart.tab("timeline")).pinned == ("deploy",)

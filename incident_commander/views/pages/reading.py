@@ -23,7 +23,7 @@ from ..dashboard.reading import Dashboard
 from ..insights import insights_view
 from ..investigate.clues import clue_rows
 from ..investigate.selection import Selection
-from ..investigate.tab import investigate_view, precedence
+from ..investigate.tab import precedence
 from ..learning import learning_view
 from ..limited import Within, record_within
 from ..memory import memory_views
@@ -41,14 +41,14 @@ from .incident import top_view
 from .incident_data import IncidentData
 from .incident_list import incident_list
 from .incident_row import IncidentRow, incident_rows
-from .pinned import tab_with_pins
 from .postmortem import postmortem_view
 from .results import period_tab
 from .risks import Risks
+from .tabs import selected_tab
 
 _RECENT = 30
 _TABS_WITH_SUMMARY = ("investigate", "now")
-_TABS_WITH_PINS = ("investigate", "now", "timeline", "postmortem")
+_TABS_WITH_PINS = ("investigate", "timeline", "postmortem")
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,8 +180,6 @@ class Pages:
         view |= OpsView(precedence=precedence(data, awaits_approval=asked is not None))
         if data.summary is not None:
             view |= OpsView(clues=clue_rows(data.summary, Selection.of(address)))
-        if address.tab == "investigate":
-            view |= OpsView(investigate=investigate_view(data, address))
         if address.tab == "evidence" and address.within is not None:
             view |= OpsView(insights=OpsView().insights)  # they quote other incidents
         elif address.tab == "evidence":
@@ -198,7 +196,7 @@ class Pages:
         return (
             view
             | top_view(data, datetime.now(UTC), operations.manual.silence)
-            | tab_with_pins(data, address, operations.rule, pins)
+            | selected_tab(data, address, operations.rule, pins)
         )
 
     async def _automation(self, tab: str) -> OpsView:

@@ -4,7 +4,7 @@ import reflex as rx
 
 from ....views.model.steps import StepLine
 from ...components.model_trace import cited
-from ...components.panels import expandable, panel
+from ...components.panels import expandable, muted, panel
 from ..state import LiveState
 
 _LATEST_STEPS = 3
@@ -35,6 +35,28 @@ def model_at_work() -> rx.Component:
         name="model-at-work",
     )
     return rx.cond(work.status != "", shown)
+
+
+def cited_in_item(item: str) -> rx.Component:
+    """Render the citation that the address names, if it is about the item with this ID."""
+    return rx.cond(LiveState.citation.item == item, _citation())
+
+
+def cited_without_item() -> rx.Component:
+    """Render the citation that the address names if no item shows it, or say that it was not found."""
+    opened = LiveState.citation
+    line = panel("Citation", _citation(), muted("No plot or log pattern is stored for this line."), name="citation")
+    unknown = muted("The linked citation does not exist, or it is about a service that you cannot read.")
+    return rx.fragment(
+        rx.cond((opened.line != "") & (opened.item == ""), line),
+        rx.cond(opened.is_unknown, panel("Citation", unknown, name="citation")),
+    )
+
+
+def _citation() -> rx.Component:
+    opened = LiveState.citation
+    caption = rx.el.figcaption(rx.el.strong("The model cited this line. "), opened.source, ".")
+    return rx.el.figure(caption, rx.el.code(opened.line), class_name="opened-citation")
 
 
 def _step(step: StepLine) -> rx.Component:

@@ -7,6 +7,8 @@ from ....views.investigate.rows import ItemRow, LineRow
 from ...components.icons import icon
 from ..state import LiveState
 from .links import selection_link
+from .model_steps import cited_in_item
+from .pins import pin_button
 
 
 def item_row(row: ItemRow) -> rx.Component:
@@ -39,6 +41,7 @@ def _name(row: ItemRow) -> rx.Component:
 
 def _details(row: ItemRow) -> rx.Component:
     return rx.el.div(
+        cited_in_item(row.id),
         rx.foreach(row.notes, lambda note: rx.el.p(note)),
         rx.cond(row.template != "", rx.el.p("Pattern: ", rx.el.code(row.template))),
         rx.cond(row.lines, rx.el.ol(rx.foreach(row.lines, _line), class_name="item-lines")),
@@ -94,6 +97,7 @@ def _actions(row: ItemRow) -> rx.Component:
     return rx.el.div(
         rx.cond(row.add_href != "", add),
         rx.cond(row.link != "", source),
+        pin_button(row.id, f"{row.service} {row.badge} {row.title}"),
         selection_link(
             icon("link"),
             href=row.href,

@@ -8,6 +8,7 @@ from ..now import explanation
 from ..state import LiveState
 from .board import board
 from .clues import clues
+from .model_steps import cited_without_item, model_at_work
 from .service_map import service_map
 
 
@@ -17,8 +18,10 @@ def investigate() -> rx.Component:
     first_clues = rx.cond(LiveState.clues, panel("Look at these first", clues(), name="first-clues"))
     shown = rx.fragment(rx.el.div(first_clues, service_map(), class_name="clues-and-map"), board())
     return rx.el.div(
+        cited_without_item(),
         _state(),
         rx.cond(view.overview.unread != "", _overview()),
+        model_at_work(),
         rx.cond(view.nothing != "", _nothing(), shown),
         class_name="investigate",
     )

@@ -1,0 +1,46 @@
+"""Builds the selected tab of an incident, with its pins and with the item or the citation that the address links to.
+
+Pins are not part of `IncidentData`, because that is also used to answer questions.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from ...domain.ballot import QuorumRule
+from ...domain.base import utc_now
+from ...domain.pins import Pin
+from ...domain.telemetry_summary import TelemetrySummary
+from ..investigate.citations import opened_citation
+from ..investigate.tab import investigate_view
+from ..model.work import model_work
+from ..ops import OpsView
+from ..pins import summary_with_pin, timeline_with_pins
+from .address import Address
+from .incident import tab_view
+from .incident_data import IncidentData
+
+_PINNED_COPY = "The linked item is shown as it was when it was pinned. The latest data no longer contains it."
+
+
+def selected_tab(data: IncidentData, address: Address, rule: QuorumRule, pins: Sequence[Pin]) -> OpsView:
+    """Return the tab that the address names. `pins` are those that its viewer may see."""
+    view = tab_view(data, address.tab, rule) | OpsView(pinned=tuple(each.item.id for each in pins))
+    if address.tab == "timeline":
+        return view | OpsView(timeline=timeline_with_pins(view.timeline, pins))
+    if address.tab == "investigate" and data.summary is not None:
+        return view | _investigate(data, data.summary, address, pins)
+    return view
+
+
+def _investigate(data: IncidentData, stored: TelemetrySummary, address: Address, pins: Sequence[Pin]) -> OpsView:
+    """Return the Investigate tab. A citation selects its item, or else its service if that has any telemetry."""
+    citation, parameters = opened_citation(data.record, stored, address.get("cite")), dict(address.parameters)
+    if citation.item:
+        parameters["item"] = citation.item
+    elif any(each.service == citation.service for each in stored.items):
+        parameters.setdefault("service", citation.service)
+    summary = summary_with_pin(stored, pins, address.get("item"))
+    tab = investigate_view(replace(data, summary=summary), replace(address, parameters=tuple(parameters.items())))
+    if summary is not stored:
+        tab = tab.updated({"notices": (*tab.notices, _PINNED_COPY)})
+    return OpsView(investigate=tab, citation=citation, model_work=model_work(data.record, utc_now()))
