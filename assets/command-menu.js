@@ -6,6 +6,7 @@ const BUTTONS = {
   "Run a demo incident": ".demo-button button",
   "Stop or allow all actions": ".bar .stop",
   "Switch between light and dark": ".bar .theme",
+  "Change the time zone": '[data-opens="time-zone"]',
 };
 const SHORTCUTS = [
   ["Ctrl-K or ⌘K", "Open the command menu"],

@@ -1,4 +1,4 @@
-// What only the browser can do for every page: dialogs, focus, the clipboard, local time, and announcements.
+// What only the browser can do for every page: dialogs, focus, the clipboard and announcements.
 import { Fragment, createElement as h, useEffect, useRef, useState } from "react";
 import { Link, useLocation } from "react-router";
 import { continueChoice, forgetOnCancel, openLinkedApproval, rememberChoice } from "./continuing.js";
@@ -244,17 +244,4 @@ export function Age({ since }) {
   const short = minutes < 1 ? "<1 min" : `${minutes} min`;
   const long = hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
   return h("time", { dateTime: since }, hours < 1 ? short : long);
-}
-
-// A moment in the reader's time zone and in UTC.
-export function LocalTime({ at }) {
-  if (!at) return null;
-  const moment = new Date(at);
-  const day = moment.toDateString() === new Date().toDateString() ? {} : { day: "numeric", month: "short" };
-  const local = moment.toLocaleString("en-GB", { ...day, hour: "2-digit", minute: "2-digit" });
-  return h(
-    "time",
-    { dateTime: at },
-    moment.getTimezoneOffset() ? `${local} (${at.slice(11, 16)} UTC)` : `${local} UTC`,
-  );
 }

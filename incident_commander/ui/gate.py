@@ -15,10 +15,11 @@ from ..access import Unauthenticated
 from ..access.identity import client_of
 from ..access.rights import Forbidden
 from ..access.rules import rules
+from ..domain.texts.reader_zone import set_reader_zone
 from ..response.people.permission import Fields, TooManyRuns
 from ..store import DatabaseClosed
 from . import reflex_internals as internals
-from .operator import CALLER, REFUSED, SIGN_IN, OperatorState, sentence
+from .operator import CALLER, REFUSED, SIGN_IN, OperatorState, sentence, zone_of
 from .services import NotRunning, access
 
 log = logging.getLogger(__name__)
@@ -29,7 +30,7 @@ _SEEN = "incident_commander.caller"
 
 
 class EventGate(rx.Middleware):
-    """Rejects unauthorised events. For authorised events, it passes the caller's identity to the handler."""
+    """Rejects unauthorised events. For authorised events, it sets the caller's identity and time zone."""
 
     async def preprocess(
         self, app: rx.App, state: "internals.BaseState", event: Event
@@ -48,6 +49,7 @@ class EventGate(rx.Middleware):
             who = await access().identity.or_nobody(request)
             request.scope.setdefault(_SEEN, who)
             CALLER.set(who)
+            set_reader_zone(zone_of(state))
             await access().require(who, rule, fields, client_of(request))
         except Unauthenticated:
             problem = SIGN_IN

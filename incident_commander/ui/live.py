@@ -11,14 +11,17 @@ import logging
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
+from datetime import tzinfo
 from itertools import count
 from typing import Protocol, cast
 
 from pydantic import JsonValue
 from pydantic_core import to_json
 
-from ..domain.base import IncidentId, JsonObject
+from ..domain.base import IncidentId, JsonObject, utc_now
 from ..domain.event import INSTALLATION
+from ..domain.texts.reader_zone import reading_in
+from ..views.local_times import with_local_times
 from ..views.ops import OpsView
 from ..views.pages.address import Address
 from ..views.pages.reading import Pages
@@ -94,8 +97,8 @@ class Broadcaster:
         self._refresh_interval = refresh_interval_seconds
         self._rooms: dict[Address, _Room] = {}
         self._room_of: dict[str, str] = {}
-        self._bars: dict[tuple[str, ...] | None, _Room] = {}
-        self._dashboards: dict[tuple[tuple[str, ...] | None, bool], _Room] = {}
+        self._bars: dict[tuple[tuple[str, ...] | None, tzinfo], _Room] = {}
+        self._dashboards: dict[tuple[tuple[str, ...] | None, bool, tzinfo], _Room] = {}
         self._changed = asyncio.Event()
         self._reading_seconds = 0.0
 
@@ -143,23 +146,30 @@ class Broadcaster:
         self._room_of = {sid: room.name for room in self._rooms.values() for sid in self._sockets.present(room.name)}
         used = set(self._room_of.values())
         self._rooms = {key: room for key, room in self._rooms.items() if room.name in used or room.lock.locked()}
+        self._forget_unused_zones()
         for address, room in tuple(self._rooms.items()):
             async with room.lock:
                 await self._update(address, room)
             await asyncio.sleep(0)  # SQLite is read in the event loop
 
+    def _forget_unused_zones(self) -> None:
+        zones = {address.zone for address in self._rooms}
+        self._bars = {key: bar for key, bar in self._bars.items() if key[-1] in zones}
+        self._dashboards = {key: dashboard for key, dashboard in self._dashboards.items() if key[-1] in zones}
+
     async def _update(self, address: Address, room: _Room) -> None:
-        began, bar = time.monotonic(), self._bars.setdefault(address.within, _Room(""))
-        viewers = address.within, address.is_signed_in
+        began, bar = time.monotonic(), self._bars.setdefault((address.within, address.zone), _Room(""))
+        viewers = address.within, address.is_signed_in, address.zone
         dashboard = self._dashboards.setdefault(viewers, _Room("")) if address.page == "list" else None
         try:
-            await _read(bar, lambda: self.pages.bar(address.within))
-            await _read(room, lambda: self.pages.page(address))
-            if dashboard:
-                async with dashboard.lock:
-                    await _read(
-                        dashboard, lambda: self.pages.dashboard(address.within, is_signed_in=address.is_signed_in)
-                    )
+            with reading_in(address.zone):
+                await _read(bar, lambda: self.pages.bar(address.within))
+                await _read(room, lambda: self.pages.page(address))
+                if dashboard:
+                    async with dashboard.lock:
+                        await _read(
+                            dashboard, lambda: self.pages.dashboard(address.within, is_signed_in=address.is_signed_in)
+                        )
             trouble = ""
         except Exception as error:  # one page must not stop the updates of the others
             log.exception("the live page could not be computed")
@@ -178,7 +188,7 @@ async def _read(room: _Room, read: Callable[[], Awaitable[OpsView]]) -> None:
         return
     room.stale = False  # before reading, so that a commit meanwhile is not lost
     try:
-        view = await read()
+        view = with_local_times(await read(), utc_now())
     except BaseException:
         room.stale = True
         raise

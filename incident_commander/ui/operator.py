@@ -5,6 +5,8 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping
 from contextvars import ContextVar
 from dataclasses import replace
+from datetime import UTC, tzinfo
+from typing import TypeVar
 
 import reflex as rx
 from pydantic import ValidationError
@@ -13,8 +15,10 @@ from sqlalchemy.exc import SQLAlchemyError
 from ..access import Operator, TooManyAttempts, Unauthenticated
 from ..access.overview import ACCOUNT_PATH
 from ..access.rights import RIGHTS
+from ..domain.base import utc_now
 from ..domain.health import SETUP_PATH
 from ..domain.release import RELEASE
+from ..domain.texts.reader_zone import reader_zone, reading_in, zone_named
 from ..ingest import CannotRegroup
 from ..paging.decisions.entitlement import OtherTeam
 from ..response.approvals import NotAwaiting
@@ -23,12 +27,15 @@ from ..response.memory import NotRemembered
 from ..response.quarantine import NotQuarantined
 from ..response.trust import NotAdvised
 from ..store import DatabaseClosed, UnknownIncident
+from ..views.local_times import local_text, with_local_times
 from ..views.operations import Operations
 from ..views.pages.address import Address
 from . import reflex_internals
 from .services import NotRunning, access, running
 
 log = logging.getLogger(__name__)
+
+T = TypeVar("T")
 
 TOAST = "toast:"
 """The name prefix of controls that close their dialog and show their result in a toast."""
@@ -56,6 +63,7 @@ class OperatorState(rx.State):
         closed: Whether the viewer is denied access to this page.
         ways: The sign-in methods that are available in addition to the operator token: `password`, `oidc`, or both.
         release: The server's version and commit. As in `/health`, only viewers who can read all incidents get it.
+        time_zone: The IANA name of the time zone in which the pages show times.
         busy: The name of the control whose action is running. It is empty if no action is running.
         told_by: The control that `notice` and `problem` belong to.
         about: The title of the incident that `notice` and `problem` refer to. It is empty unless they refer to exactly
@@ -68,6 +76,7 @@ class OperatorState(rx.State):
     closed: bool = False
     ways: list[str] = []
     release: str = ""
+    time_zone: str = ""
     busy: str = ""
     told_by: str = ""
     notice: str = ""
@@ -88,6 +97,7 @@ class OperatorState(rx.State):
         self.closed = allowed_address(path, {}) is None and path.rstrip("/") != ACCOUNT_PATH
         self.closed |= path.rstrip("/") == SETUP_PATH and not who.rights.has("read")
         self.release = str(RELEASE) if who.rights.has("read") else ""
+        self.time_zone = str(reader_zone())
         ways = ["oidc"] if access().identity.settings.oidc_issuer else []
         # The pages say elsewhere that the database is away.
         with contextlib.suppress(DatabaseClosed, SQLAlchemyError):
@@ -97,7 +107,7 @@ class OperatorState(rx.State):
 
     @rx.event()
     async def reconnect(self) -> None:
-        """Reconnect the websocket so that it uses the browser's new session cookie."""
+        """Reconnect the websocket so that it uses the browser's new session cookie or time zone."""
         await reflex_internals.reconnect(self.router.session.session_id)
 
     @rx.event()
@@ -113,6 +123,17 @@ def allowed_address(path: str, query: Mapping[str, str]) -> Address | None:
     return address if address.is_allowed and (rights.has_somewhere("browse") or rights.has_somewhere("read")) else None
 
 
+def zone_of(state: "reflex_internals.BaseState") -> tzinfo:
+    """Return the time zone that the viewer has chosen. It is UTC if the server does not know that zone."""
+    return zone_named(reflex_internals.sent_time_zone(state))
+
+
+def for_viewer(state: "reflex_internals.BaseState", view: T) -> T:
+    """Convert the UTC times in a view or a sentence to the viewer's time zone. This also works inside `act`."""
+    with reading_in(zone_of(state)):
+        return with_local_times(view, utc_now())
+
+
 Work = Callable[[Operations, str], Awaitable[str]]
 """A function that performs an action on behalf of an operator and returns a message for the viewer."""
 
@@ -123,7 +144,8 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
     Args:
         state: The state of a background event handler. Do not call this function inside `async with state`.
         work: The action. It sets `state.about` if it applies to a single incident. If it fails, it raises an exception
-            whose message is shown to the viewer.
+            whose message is shown to the viewer. It runs in UTC, so that nothing that it stores, sends or starts
+            depends on the viewer's time zone. The times in its message are converted afterwards.
     """
     async with state:
         if state.busy:
@@ -136,7 +158,8 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
         state.busy = control
     notice = problem = ""
     try:
-        notice = await work(running().operations, by)
+        with reading_in(UTC):
+            notice = await work(running().operations, by)
     except ValidationError as invalid:
         first = invalid.errors()[0]
         field = "".join(f"{part}: " for part in first["loc"][:1]).replace("_", " ")
@@ -149,7 +172,8 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
     async with state:
         if control.startswith(TOAST) and state.router.url.path != page:
             notice = ""  # the viewer has moved on, so only a failure is still worth showing
-        state.busy, state.told_by, state.notice, state.problem = "", control, notice, problem
+        state.busy, state.told_by = "", control
+        state.notice, state.problem = local_text(notice, utc_now()), local_text(problem, utc_now())
         state.done += control.startswith(TOAST) and not problem
 
 

@@ -39,6 +39,9 @@ _CLIENT_CHANGES = {
     "io(endpoint.href, {": f'io(endpoint.origin + "{EVENT_NAMESPACE}", {{',
     # The server disconnects a page whose viewer has signed in or has lost a right, and expects it back.
     'reason !== "io server disconnect" &&': "/* after a server's disconnect too */",
+    # Every event names the reader's time zone. A cookie would not reach a backend on another site.
+    "event.router_data = {": """event.router_data = {
+      time_zone: localStorage.getItem("time-zone") || Intl.DateTimeFormat().resolvedOptions().timeZone,""",
     # The router shows nothing outside its sub-path. The server cannot redirect: a proxy may have removed the sub-path.
     "const EVENTURL = env.EVENT;": """const EVENTURL = env.EVENT;
 if (typeof window !== "undefined" && !location.pathname.startsWith(import.meta.env.BASE_URL)) {
@@ -111,6 +114,11 @@ def handler_name(event: str) -> str:
     """Return the name of an event's handler as `State.handler`, the format that the table of rights uses."""
     state = RegistrationContext.get().event_handlers[event].states[0]
     return f"{state.__name__}.{event.rpartition('.')[2]}"
+
+
+def sent_time_zone(state: "BaseState") -> object:
+    """Return the time zone that the browser sent with its latest event. The value has not been validated."""
+    return state.router_data.get("time_zone")
 
 
 def submitted_form(payload: Mapping[str, object]) -> dict[str, str]:

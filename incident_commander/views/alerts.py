@@ -3,13 +3,16 @@
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from itertools import accumulate
+from typing import Annotated
 
 from ..domain.alert import DISCOVERED_SERVICE, FORMER_SERVICE, PRACTICE_RUN_LABEL, SEVERITIES, Alert
 from ..domain.base import Fingerprint, Value
 from ..domain.texts import wording as text
+from ..domain.texts.reader_zone import local
 from ..domain.texts.wording import one_line
 from ..paging.incident_text import links_of
 from ..store.alerts import RuleCounts
+from .local_times import VERBATIM, Verbatim
 
 MOST_RULES, MOST_OF_RULE = 30, 5
 """The number of alert rules that the first tab shows, and the number of alerts shown for each rule."""
@@ -34,14 +37,14 @@ class AlertRow(Value):
     """
 
     fingerprint: str
-    name: str
+    name: Verbatim
     service: str
     severity: str
     status: str
     sources: str
     began: str
-    summary: str
-    labels: tuple[str, ...]
+    summary: Verbatim
+    labels: Annotated[tuple[str, ...], VERBATIM]
     reason: str
     silenced_as: str = ""
 
@@ -49,8 +52,8 @@ class AlertRow(Value):
 class InstanceRow(Value):
     """The labels and texts that distinguish one alert from the other alerts of the same rule."""
 
-    labels: tuple[str, ...]
-    text: str
+    labels: Annotated[tuple[str, ...], VERBATIM]
+    text: Verbatim
 
 
 class RuleRow(Value):
@@ -61,16 +64,16 @@ class RuleRow(Value):
         more: The count of the alerts that are not listed in `instances`.
     """
 
-    key: str
-    name: str
+    key: Verbatim
+    name: Verbatim
     service: str
     severity: str
     status: str
     total: int
     began: str
-    summary: str
-    description: str
-    labels: tuple[str, ...]
+    summary: Verbatim
+    description: Verbatim
+    labels: Annotated[tuple[str, ...], VERBATIM]
     links: tuple[LinkRow, ...]
     instances: tuple[InstanceRow, ...]
     more: int
@@ -85,7 +88,7 @@ class AlertsView(Value):
     """
 
     title: str = ""
-    labels: tuple[str, ...] = ()
+    labels: Annotated[tuple[str, ...], VERBATIM] = ()
     more: str = ""
 
 
@@ -216,4 +219,4 @@ def _annotation(alert: Alert, name: str) -> str:
 
 
 def _began(alert: Alert) -> str:
-    return f"{alert.starts_at:%H:%M} simulated time" if alert.traits.simulated else day_and_time(alert.starts_at)
+    return f"{local(alert.starts_at):%H:%M} simulated time" if alert.traits.simulated else day_and_time(alert.starts_at)

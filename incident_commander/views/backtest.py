@@ -14,6 +14,7 @@ from ..domain.base import Value
 from ..domain.texts import wording as text
 from ..domain.traits import World
 from ..store import Database
+from .local_times import Verbatim
 from .pages.address import BACKTEST, incident_href
 
 MOST_ROWS = 200
@@ -59,9 +60,9 @@ class BacktestView(Value):
     stopped: str = ""
     id: str = ""
     fingerprint: str = ""
-    sheet: str = ""
+    sheet: Verbatim = ""
     evidence: tuple[str, ...] = ()
-    confirmed: str = ""
+    confirmed: Verbatim = ""
 
 
 async def backtest_views(database: Database, backtests: Backtests) -> tuple[BacktestView, ReportView]:
@@ -142,7 +143,7 @@ def _report_view(report: Report, origin: tuple[str, str], prefix: str, notes: tu
 def _row(row: Row, prefix: str) -> EpisodeRow:
     said, episode = row_text(row), row.episode
     return EpisodeRow(
-        **said.model_dump(),
+        **said.updated({"paged": f"{said.paged} UTC"}).model_dump(),
         href=incident_href(prefix + episode.name) if prefix else incident_href(episode.incident, "decision"),
         naming_state=_STATES.get(said.naming, ""),
         judgement_state=_STATES.get(said.judgement, ""),

@@ -7,18 +7,22 @@ import json
 import secrets
 from collections.abc import AsyncGenerator
 from dataclasses import dataclass
+from datetime import UTC
 from typing import TYPE_CHECKING, Self
 
 from ..access import Operator
 from ..domain.base import Value
 from ..domain.incident import Incident
-from ..domain.questions import LONGEST_QUESTION, Exchange, Fact, Inquiry, LocalAnswer, ModelReply
+from ..domain.questions import LONGEST_QUESTION, Exchange, Fact, Inquiry, LocalAnswer, ModelReply, Statement
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.reader_zone import reading_in
 from ..store import Database, Unit
+from .local_times import local_text
 from .pages.address import BACKTEST, RECORDING, incident_href
 from .pages.incident_data import IncidentData
 from .pages.questions import facts_of, ranked, search
+from .timeline import written_by_people
 
 if TYPE_CHECKING:
     from ..response.model_answers import ModelAnswers
@@ -105,7 +109,8 @@ class Conversations:
             yield Exchange(id=secrets.token_hex(8), question=_plain(question[:80]), stored=LocalAnswer(text=refusal))
             return
         question = _plain(question)
-        asked = Exchange(id=secrets.token_hex(8), question=question, stored=search(question, data))
+        with reading_in(UTC):  # the answer is stored, and is sent to the model
+            asked = Exchange(id=secrets.token_hex(8), question=question, stored=search(question, data))
         name, model = asker.conversation(data.name), self.model
         is_for_model = (
             model is not None and asker.may_spend_on(data.record.incident) and model.covers(data.record.incident)
@@ -120,7 +125,8 @@ class Conversations:
             earlier = await self._add(name, asked.updated({"note": _UNFINISHED}))
             yield asked.updated({"is_running": True})
             within = asker.within if _is_stored(data.name) else ()
-            inquiry = Inquiry(question, _facts(asked, data), earlier, data.services, within, asker.is_signed_in)
+            with reading_in(UTC):
+                inquiry = Inquiry(question, _facts(asked, data), earlier, data.services, within, asker.is_signed_in)
             async with contextlib.aclosing(self._replies(model, data.record, inquiry, asked, name)) as replies:
                 async for exchange in replies:
                     yield exchange
@@ -158,6 +164,21 @@ class Conversations:
         async with self._database.write() as unit:
             if stored := await _read(unit, name):
                 await _write(unit, name, tuple(exchange if each.id == exchange.id else each for each in stored))
+
+
+def in_reader_zone(exchange: Exchange, data: IncidentData) -> Exchange:
+    """Convert the times in an answer for display. The question, commands and a model's tool results do not change."""
+    written = [each for event in data.record.events for each in written_by_people(event)]
+
+    def converted(sentence: str) -> str:
+        return local_text(sentence, data.record.began_at, written)
+
+    def cited(facts: tuple[Fact, ...]) -> tuple[Fact, ...]:
+        return tuple(each.updated({"text": converted(each.text)}) if each.href else each for each in facts)
+
+    stored = exchange.stored.updated({"text": converted(exchange.stored.text), "facts": cited(exchange.stored.facts)})
+    statements = (Statement(text=converted(each.text), facts=cited(each.facts)) for each in exchange.statements)
+    return exchange.updated({"stored": stored, "statements": tuple(statements)})
 
 
 def _refusal(question: str) -> str:

@@ -5,6 +5,7 @@ from typing import Literal
 from ..domain.base import Value
 from ..domain.texts import wording as text
 from ..domain.texts.host_texts import managed_file_text, permissions_text
+from ..domain.texts.reader_zone import local_date_time
 from ..response.file_diffs import FileDiff
 
 _KINDS: dict[str, Literal["added", "removed"]] = {"+": "added", "-": "removed"}
@@ -39,7 +40,7 @@ def diff_row(diff: FileDiff) -> DiffRow:
     if change.before and not change.now:
         earlier = f"Its owner and mode were {permissions_text(change.before)}."
     return DiffRow(
-        title=f"{change.subject} on {diff.host} at {text.date_time(change.at)} UTC",
+        title=f"{change.subject} on {diff.host} at {local_date_time(change.at)}",
         summary=text.paragraph(f"The file was {what}.", owner, earlier),
         warning=managed_file_text(change.manager, change.subject) if change.manager else "",
         lines=tuple(DiffLine(text=line, kind=_KINDS.get(line[:1], "unchanged")) for line in change.diff.splitlines()),

@@ -9,6 +9,7 @@ from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.usage import Usage
 from .ai import BudgetView, budget_view
+from .local_times import Verbatim
 from .usage import IncidentUsage
 
 MOST_TEXT = 600
@@ -23,8 +24,8 @@ class SourceRow(Value):
     it.
     """
 
-    title: str
-    text: str
+    title: Verbatim
+    text: Verbatim
     where: str
     link: str
     note: str

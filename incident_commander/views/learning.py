@@ -12,6 +12,7 @@ from ..domain.record import IncidentRecord
 from ..domain.stated_faults import concluded_faults, diagnosed_fault
 from ..domain.texts import wording as text
 from ..domain.texts.model_texts import UNNAMED
+from .local_times import Verbatim
 from .pages.address import incident_href
 
 SHOWN_TEACHERS = 3
@@ -24,7 +25,7 @@ class LabelRow(Value):
     """A cause that a person has confirmed or stated. `said` is a sentence that names the person and the cause."""
 
     incident: str
-    title: str
+    title: Verbatim
     href: str
     said: str
 

@@ -1,7 +1,7 @@
 """The operator's controls on /ops: approval requests, the kill switch, trust levels, faults and quarantines."""
 
 from collections.abc import Mapping, Sequence
-from typing import Literal
+from typing import Annotated, Literal
 
 from ..actions.trust import DEFAULT_LEVEL
 from ..domain.ballot import Quarantined, Voter
@@ -11,8 +11,10 @@ from ..domain.operator import KillSwitch, TrustChange, TrustRow
 from ..domain.plan import TRUST_LEVELS, TrustLevel
 from ..domain.texts import wording as text
 from ..domain.texts.proposal_texts import source_text
+from ..domain.texts.reader_zone import local_date_time
 from ..response.pending_approval import ArgumentField, PendingApproval
 from .decision import side_effect
+from .local_times import VERBATIM, Verbatim
 
 SHOWN_CHANGES = 6
 """The number of recent changes that are shown for each class of actions. `GET /api/trust` returns all of them."""
@@ -40,7 +42,7 @@ class ArgumentRow(Value):
 
 
 class ApprovalRow(Value):
-    """A pending approval request, with the details that an approver needs. Times are wall-clock times in UTC.
+    """A pending approval request, with the details that an approver needs. Times are wall-clock times.
 
     Attributes:
         source: Who proposed the plan. It is empty if only the agents have proposed one.
@@ -49,7 +51,7 @@ class ApprovalRow(Value):
     """
 
     incident_id: str
-    title: str
+    title: Verbatim
     severity: str
     simulated: bool
     plan: str
@@ -59,12 +61,12 @@ class ApprovalRow(Value):
     undo: str
     irreversible: bool
     may_cover_class: bool = True
-    arguments: tuple[ArgumentRow, ...]
+    arguments: Annotated[tuple[ArgumentRow, ...], VERBATIM]
     checks: tuple[str, ...]
     blast_radius: str
     reason: str
     votes: str
-    denied_before: tuple[str, ...]
+    denied_before: Annotated[tuple[str, ...], VERBATIM]
     requested: str
     expires: str
     effect: str
@@ -82,7 +84,7 @@ class KillSwitchView(Value):
 
     on: bool = False
     by: str = ""
-    reason: str = ""
+    reason: Verbatim = ""
     at: str = ""
 
 
@@ -100,7 +102,7 @@ class TrustChangeRow(Value):
 
     at: str
     text: str
-    reason: str
+    reason: Verbatim
 
 
 class TrustClassRow(Value):
@@ -164,8 +166,8 @@ def approval_row(asked: PendingApproval, *, has_alternative: bool = False) -> Ap
         disagreement_key=asked.disagreement_key,
         votes=asked.votes,
         denied_before=asked.denied_before,
-        requested=text.date_time(asked.requested_at),
-        expires=text.date_time(asked.expires_at),
+        requested=local_date_time(asked.requested_at),
+        expires=local_date_time(asked.expires_at),
     )
 
 
@@ -178,7 +180,7 @@ def _disruption(asked: PendingApproval) -> str:
 def kill_switch_view(switch: KillSwitch | None) -> KillSwitchView:
     if switch is None:
         return KillSwitchView()
-    at = text.date_time(switch.at) if switch.at else ""
+    at = local_date_time(switch.at) if switch.at else ""
     return KillSwitchView(on=switch.on, by=switch.by, reason=switch.reason, at=at)
 
 
@@ -256,7 +258,7 @@ def _history(changes: Sequence[TrustChange]) -> tuple[TrustChangeRow, ...]:
     newest = sorted(changes, key=lambda change: change.at, reverse=True)[:SHOWN_CHANGES]
     return tuple(
         TrustChangeRow(
-            at=text.date_time(change.at),
+            at=local_date_time(change.at),
             text=change_text(change),
             reason=change.reason,
         )

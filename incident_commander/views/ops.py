@@ -4,6 +4,8 @@ Text fields are already formatted for display. Numbers that tests or programs ne
 render everything as text, never as markup.
 """
 
+from typing import Annotated
+
 from ..domain.base import Value
 from ..domain.health import HealthRow
 from ..response.people.action_items import ActionItem
@@ -32,6 +34,7 @@ from .investigate.citations import OpenedCitation
 from .investigate.clues import ClueRow
 from .investigate.tab import InvestigateView, Precedence
 from .learning import LabelView, LearningView
+from .local_times import VERBATIM, Verbatim
 from .memory import MemoryView
 from .model.record import ModelRecordRow
 from .model.suggestions import SuggestionsView
@@ -91,9 +94,9 @@ class AboutView(Value):
 class ChangeRow(Value):
     """A deploy or another change around the start of an incident."""
 
-    reference: str
+    reference: Verbatim
     title: str
-    summary: str
+    summary: Verbatim
     at: str
 
 
@@ -101,9 +104,9 @@ class HintRow(Value):
     """An active hint that a person gave the agents."""
 
     kind: str
-    subject: str
+    subject: Verbatim
     by: str
-    text: str
+    text: Verbatim
 
 
 class PostmortemView(Value):
@@ -119,11 +122,11 @@ class PostmortemView(Value):
     """
 
     audience: str = "internal"
-    source: str = ""
-    markdown: str = ""
-    html: str = ""
+    source: Verbatim = ""
+    markdown: Verbatim = ""
+    html: Verbatim = ""
     figure: Figure = Figure()
-    html_after: str = ""
+    html_after: Verbatim = ""
     number: int = 0
     revision: int = 0
     versions: tuple[str, ...] = ()
@@ -135,12 +138,12 @@ class SilenceRow(Value):
     """An active or scheduled silence. If it applies to an incident, `href` links to that incident's page."""
 
     id: str
-    subject: str
+    subject: Verbatim
     href: str = ""
     planned: bool
     period: str
     by: str
-    reason: str
+    reason: Verbatim
     warning: str = ""
 
 
@@ -162,7 +165,7 @@ class OpsView(Value):
     demo: DemoView = DemoView()
     demo_plot: ChartView = ChartView()
 
-    listing: ListView = ListView()
+    listing: Annotated[ListView, VERBATIM] = ListView()
     groups: tuple[GroupRow, ...] = ()
     sections: tuple[SectionRow, ...] = ()
     incidents: tuple[IncidentRow, ...] = ()
@@ -238,7 +241,7 @@ class OpsView(Value):
     gaps: tuple[GapRow, ...] = ()
     insights: InsightsView = InsightsView()
     postmortem: PostmortemView = PostmortemView()
-    action_items: tuple[ActionItem, ...] = ()
+    action_items: Annotated[tuple[ActionItem, ...], VERBATIM] = ()
     tracker: str = ""
 
     def __or__(self, other: "OpsView") -> "OpsView":

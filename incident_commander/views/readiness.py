@@ -11,6 +11,7 @@ from ..actions.policy import FilePolicy
 from ..domain.base import Value
 from ..domain.ports import Policy
 from ..domain.texts.messages import some_of
+from ..domain.texts.reader_zone import local_time
 from ..response.approvers import MOST_NAMED, whom_to_ask
 
 
@@ -42,7 +43,7 @@ async def readiness_of(identity: Identity, policy: Policy, who: Operator) -> Rea
         able = await _approvers(identity, who, () if is_open else named)
         approval = f"You cannot approve fixes. {whom_to_ask(able)}"
     return Readiness(
-        signed_in_until=session.expires_at.isoformat() if session else "",
+        signed_in_until=local_time(session.expires_at, "%d %b %H:%M") if session else "",
         stays_signed_in=life > SHORT_SESSION,
         approval=approval,
         has_approver=bool(able),

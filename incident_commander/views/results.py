@@ -11,6 +11,7 @@ from ..domain.base import Value
 from ..domain.provenance import Figure
 from ..domain.texts import wording as text
 from .board import FigureRow, figure_row
+from .local_times import Verbatim
 from .trend_plots import BarPlot
 
 MEASURING = "Being measured"
@@ -69,7 +70,7 @@ class PeriodView(Value):
         estimate_href: The URL of the same page with `estimate` toggled. It is empty if that would change nothing.
     """
 
-    written: str = ""
+    written: Verbatim = ""
     name: str = ""
     text: str = ""
     problem: str = ""
@@ -93,10 +94,10 @@ class ExecutiveView(Value):
     number of edits.
     """
 
-    markdown: str = ""
-    html: str = ""
+    markdown: Verbatim = ""
+    html: Verbatim = ""
     plots: tuple[BarPlot, ...] = ()
-    html_below: str = ""
+    html_below: Verbatim = ""
     query: str = ""
     revision: int = 0
     is_edited: bool = False

@@ -8,11 +8,14 @@ from pydantic import Field
 
 from ..agents.alert_history import counted_names
 from ..agents.event_text import Tone, event_text
+from ..agents.event_text.incidents import closing_of
 from ..domain.base import Value
 from ..domain.event import Event, EventKind
 from ..domain.plan import Plan
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.reader_zone import local
+from .local_times import Verbatim, local_text
 
 MOST_ROWS = 200
 """The number of recent events that are always shown. Important older events are added, up to about twice this total."""
@@ -26,6 +29,7 @@ _ALERT_VERBS: dict[EventKind, str] = {
     "alert.expired": "expired",
     "alert.moved": "moved to another incident",
 }
+_WRITTEN_FIELDS = ("text", "title", "summary", "name", "from", "to")
 _SHORTEST_RUN = 3
 _FINDINGS: tuple[EventKind, ...] = (
     "round.opened", "anomalies.detected", "memory.recalled", "diagnosis.made", "predictions.made", "plans.proposed",
@@ -50,8 +54,8 @@ class TimelineRow(Value):
     moment: str
     kind: EventKind | Literal["pin"]
     actor: str
-    title: str
-    detail: str = ""
+    title: Verbatim
+    detail: Verbatim = ""
     tone: Tone = "plain"
     item: str = Field(default="", exclude_if=lambda item: not item)
     quotation: str = Field(default="", exclude_if=lambda quotation: not quotation)
@@ -90,16 +94,25 @@ def timeline_row(event: Event, plans: Sequence[Plan] = ()) -> TimelineRow:
         plans: The candidate plans, so that a vote shows its plan's name instead of the digest.
     """
     title, detail, tone = event_text(event, plans)
+    written = written_by_people(event)
     return TimelineRow(
         sequence=event.sequence,
-        at=text.clock_time(event.occurred_at),
+        at=text.clock_time(local(event.occurred_at)),
         moment=event.occurred_at.isoformat(),
         kind=event.kind,
         actor="" if event.actor in title else _actor(event.actor),
-        title=title,
-        detail=detail,
+        title=local_text(title, event.occurred_at, written),
+        detail=local_text(detail, event.occurred_at, written),
         tone=tone,
     )
+
+
+def written_by_people(event: Event) -> list[str]:
+    """Return the texts in an event that came from a person or from an alert, and that must be shown unchanged."""
+    fields = (*_WRITTEN_FIELDS, "reason") if _actor(event.actor) == event.actor else _WRITTEN_FIELDS
+    texts = [written for name in fields if isinstance(written := event.payload.get(name), str)]
+    closing = closing_of(event) if event.kind == "incident.status_changed" else None
+    return [*texts, closing.comment] if closing else texts
 
 
 def _counted_outcomes(event: Event, record: IncidentRecord) -> Event:
@@ -198,17 +211,17 @@ def _alert_runs(events: Sequence[Event]) -> Iterator[list[Event]]:
 
 
 def _alerts_row(run: Sequence[Event]) -> TimelineRow:
-    title = f"{len(run):,} alerts {_ALERT_VERBS[run[0].kind]}, starting at {text.clock_time(run[0].occurred_at)}"
+    title = f"{len(run):,} alerts {_ALERT_VERBS[run[0].kind]}, starting at {text.clock_time(local(run[0].occurred_at))}"
     names = counted_names((str(each.payload.get("name", "")) for each in run), 4)
     return timeline_row(run[-1]).updated({"sequence": -run[0].sequence, "title": title, "detail": names})
 
 
 def _repeats_row(run: Sequence[Event]) -> TimelineRow:
     count = sum(map(_renews, run))
-    again = "again" if count == 1 else f"{count:,} more times since {text.clock_time(run[0].occurred_at)}"
+    again = "again" if count == 1 else f"{count:,} more times since {text.clock_time(local(run[0].occurred_at))}"
     return TimelineRow(
         sequence=-run[0].sequence,
-        at=text.clock_time(run[-1].occurred_at),
+        at=text.clock_time(local(run[-1].occurred_at)),
         moment=run[-1].occurred_at.isoformat(),
         kind="round.opened",
         actor="",

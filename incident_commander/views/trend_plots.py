@@ -6,10 +6,12 @@ therefore always match its text.
 
 import re
 from collections.abc import Sequence
+from datetime import UTC
 
 from ..business.trends import Step
 from ..domain.base import Value
 from ..domain.texts import wording as text
+from ..domain.texts.reader_zone import local, reader_zone
 from .charts import Tick, value_ticks
 
 TREND_HEADING = "## Trend"
@@ -57,8 +59,13 @@ def trend_plots(steps: Sequence[Step]) -> tuple[BarPlot, ...]:
     """Return the plots of the number of incidents and of the MTTR. Return no plots if there were no incidents."""
     if not any(step.incidents for step in steps):
         return ()
+    if steps[0].length == "hour":
+        headings, rows = trend_table([step.updated({"start": local(step.start)}) for step in steps])
+        return _plots(headings[0], rows)
     headings, rows = trend_table(steps)
-    return _plots(headings[0], rows)
+    plots = _plots(headings[0], rows)
+    # Days, weeks and months begin at midnight UTC for every reader, so that all readers get the same figures.
+    return plots if reader_zone() is UTC else tuple(each.updated({"title": f"{each.title} (UTC)"}) for each in plots)
 
 
 def trend_table(steps: Sequence[Step]) -> tuple[list[str], list[list[str]]]:

@@ -5,16 +5,18 @@ import json
 import threading
 from dataclasses import replace
 from datetime import UTC, datetime
+from zoneinfo import ZoneInfo
 
 import pytest
 
 from incident_commander.access import Operator
 from incident_commander.access.rights import Rights
 from incident_commander.domain.record import IncidentRecord
+from incident_commander.domain.texts.reader_zone import reading_in
 from incident_commander.reasoning.chat import ToolUse
 from incident_commander.reasoning.investigation.answering import _complete_statements
 from incident_commander.response.model_answers import MOST_AT_ONCE
-from incident_commander.views.conversations import Asker
+from incident_commander.views.conversations import Asker, in_reader_zone
 from incident_commander.views.pages.reading import Pages
 from tests.access.team import team_in
 from tests.reasoning.model_server import HttpError, hanging, model_server
@@ -67,6 +69,17 @@ async def ask(tmp_path, model):
     with with_logs():
         async with team_in(tmp_path, **model.settings) as team:
             yield Asking(team, await team.incident("orders"))
+
+
+async def test_the_readers_time_zone_reaches_neither_the_model_nor_the_stored_conversation(ask, model):
+    with reading_in(ZoneInfo("Asia/Kolkata")):
+        answer = await ask("When did it begin?")
+        data = await Pages(ask.team.commander.operations, None).incident(ask.incident)
+        shown = in_reader_zone(answer, data)
+    for kept in (model.sent, await ask.conversations.history(ask.incident, person())):
+        assert " UTC" in str(kept)
+        assert " IST" not in str(kept)
+    assert " IST" in str(shown)
 
 
 async def test_a_model_reads_logs_and_only_statements_with_real_evidence_are_ever_shown(ask, model):

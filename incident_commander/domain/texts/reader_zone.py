@@ -1,11 +1,24 @@
-"""Writes times in the time zone of the person for whom a page is being computed. Elsewhere, the zone is UTC."""
+"""Writes times in the time zone of the person for whom a page is being computed. Elsewhere, the zone is UTC.
+
+Only `views/` and `ui/` may use this module, so the reader's zone cannot reach what is stored, signed or sent.
+"""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from datetime import UTC, datetime, tzinfo
+from functools import cache
+from zoneinfo import ZoneInfo, available_timezones
 
 _ZONE: ContextVar[tzinfo] = ContextVar("the reader's time zone", default=UTC)
+_NAMES_OF_UTC = ("UTC", "Etc/UTC")
+
+
+def zone_named(name: object) -> tzinfo:
+    """Return the time zone with an IANA name, such as `Asia/Kolkata`. Return UTC for any other value."""
+    if not isinstance(name, str) or name in _NAMES_OF_UTC or name not in _known_names():
+        return UTC
+    return ZoneInfo(name)
 
 
 @contextmanager
@@ -18,6 +31,16 @@ def reading_in(zone: tzinfo) -> Iterator[None]:
         _ZONE.reset(token)
 
 
+def set_reader_zone(zone: tzinfo) -> None:
+    """Make `zone` the reader's time zone until the current task ends."""
+    _ZONE.set(zone)
+
+
+def reader_zone() -> tzinfo:
+    """Return the reader's time zone. As a string, it is the zone's IANA name."""
+    return _ZONE.get()
+
+
 def local(moment: datetime) -> datetime:
     """Return a moment in the reader's time zone."""
     return moment.astimezone(_ZONE.get())
@@ -27,3 +50,38 @@ def zone_name(moment: datetime) -> str:
     """Return the short name that the reader's time zone has at a moment, such as `UTC`, `CEST` or `UTC+05:45`."""
     name = local(moment).tzname() or "UTC"
     return name if name[0].isalpha() else f"UTC{name[:3]}:{name[3:] or '00'}"
+
+
+def local_time(moment: datetime, form: str = "%H:%M:%S") -> str:
+    """Format a moment in the reader's time zone, followed by the zone's short name, such as `14:03:22 CET`."""
+    return f"{local(moment):{form}} {zone_name(moment)}"
+
+
+def local_date_time(moment: datetime) -> str:
+    """Format a moment in the reader's time zone as `2026-11-23 14:03:22 CET`."""
+    return local_time(moment, "%Y-%m-%d %H:%M:%S")
+
+
+def typed_time(written: str, zone: tzinfo) -> datetime | None:
+    """Return the moment that a person typed into a form, or None if the field is empty.
+
+    A time that occurs twice, because the clocks go back, means its first occurrence.
+
+    Raises:
+        ValueError: The text is not a time, or the clocks skip that time.
+    """
+    if not written:
+        return None
+    try:
+        typed = datetime.fromisoformat(written).replace(tzinfo=None)
+        moment = typed.replace(tzinfo=zone).astimezone(UTC)
+    except (ValueError, OverflowError):
+        raise ValueError(f"{written[:40]!r} is not a date with a time") from None
+    if moment.astimezone(zone).replace(tzinfo=None) != typed:
+        raise ValueError(f"{typed:%H:%M} does not exist on that day in {zone}, because the clocks go forward.")
+    return moment
+
+
+@cache
+def _known_names() -> frozenset[str]:
+    return frozenset(available_timezones() - {"localtime", "Factory"})

@@ -4,7 +4,7 @@ import reflex as rx
 
 from ...access.overview import ACCOUNT_PATH
 from ...views.readiness import Readiness, readiness_of
-from ..components.browser import LocalTime, StaySignedIn
+from ..components.browser import StaySignedIn
 from ..components.icons import icon
 from ..components.panels import muted
 from ..operator import CALLER, OperatorState
@@ -71,9 +71,9 @@ def checklist() -> rx.Component:
 
 def _session() -> rx.Component:
     readiness = ChecklistState.readiness
-    until = LocalTime.create(at=readiness.signed_in_until)
+    until = readiness.signed_in_until
     short = rx.fragment(
-        rx.el.p("You will be signed out when you close this browser, or at ", until, " at the latest."),
+        rx.el.p("You will be signed out when you close this browser, or on ", until, " at the latest."),
         StaySignedIn.create(on_done=ChecklistState.look),
     )
     return rx.cond(

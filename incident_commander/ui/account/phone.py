@@ -9,11 +9,11 @@ from ...access.bind import is_loopback
 from ...access.origins import host_name
 from ...access.overview import CHECKLIST_TAB, account_url
 from ...access.phone_codes import CODE_LIFE, create_code
+from ...views.alerts import day_and_time
 from ...views.operations import Operations
-from ..components.browser import LocalTime
 from ..components.operator import outcome
 from ..components.panels import event_button, muted, panel
-from ..operator import CALLER, OperatorState, act
+from ..operator import CALLER, OperatorState, act, for_viewer
 from ..services import access
 
 CONTROL = "phone"
@@ -40,7 +40,8 @@ class PhoneState(OperatorState):
             link = f"{page}#{urlencode({'phone': code, 'name': by})}"
             image = segno.make_qr(link).svg_data_uri(scale=5, light="#fff")
             async with self:
-                self.phone_image, self.phone_link, self.phone_until = image, link, until.isoformat()
+                self.phone_image, self.phone_link = image, link
+                self.phone_until = for_viewer(self, day_and_time(until))
             return _UNREACHABLE if is_loopback(host_name(link)) else ""
 
         await act(self, CONTROL, work)
@@ -61,7 +62,7 @@ def phone_sign_in() -> rx.Component:
         ),
         muted(
             "The phone stays signed in until ",
-            LocalTime.create(at=PhoneState.phone_until),
+            PhoneState.phone_until,
             ", when this browser's session expires. For a longer session, select “Stay signed in on this "
             "device” on the phone's on-call checklist.",
         ),

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Awaitable, Callable
+from datetime import tzinfo
 
 import reflex as rx
 from pydantic import TypeAdapter
@@ -10,10 +11,11 @@ from ...access.accounts import Accounts, BadAccount
 from ...access.overview import OwnCredential, Person, account_url, limit_warning, own_credentials, people
 from ...access.rights import RIGHTS
 from ...domain.base import Value
+from ...domain.texts.reader_zone import local_time, reading_in
 from ...paging.on_call.subscriptions import revocation_reminder
 from ...paging.personal.losses import AccountChange, ChannelLoss, channel_loss
 from ...views.operations import Operations
-from ..operator import CALLER, TOAST, OperatorState, act
+from ..operator import CALLER, TOAST, OperatorState, act, zone_of
 from ..services import access, running
 
 CONTROL = f"{TOAST}account"
@@ -143,8 +145,8 @@ class AccountState(OperatorState):
         own = next((each for each in known if who.has_account and each.name == who.name), None)
         self.status, self.roles = (own.status, ", ".join(own.roles + own.group_roles)) if own else ("", "")
         credentials = await own_credentials(accounts, who) if own else []
-        self.tokens = [_row(each) for each in credentials if each.kind == "token"]
-        self.sessions = [_row(each) for each in credentials if each.kind == "session"]
+        self.tokens = [_row(each, zone_of(self)) for each in credentials if each.kind == "token"]
+        self.sessions = [_row(each, zone_of(self)) for each in credentials if each.kind == "session"]
 
 
 async def _apply(state: AccountState, form: Form, change: Callable[[Accounts, str, Form], Awaitable[str]]) -> None:
@@ -171,7 +173,8 @@ async def _confirmed_loss(state: AccountState, form: Form, change: AccountChange
     return loss
 
 
-def _row(credential: OwnCredential) -> CredentialRow:
-    period = f"{credential.created_at:%d %b %Y %H:%M} to {credential.expires_at:%d %b %Y %H:%M} UTC"
+def _row(credential: OwnCredential, zone: tzinfo) -> CredentialRow:
+    with reading_in(zone):
+        period = " to ".join(local_time(at, "%d %b %Y %H:%M") for at in (credential.created_at, credential.expires_at))
     detail = " · ".join(filter(None, (", ".join(credential.scopes), period)))
     return CredentialRow(id=credential.id, title=credential.label, detail=detail, current=credential.current)

@@ -99,14 +99,6 @@ class Age(_InBrowser):
     since: rx.Var[str]
 
 
-class LocalTime(_InBrowser):
-    """Shows an ISO 8601 timestamp in the reader's time zone and in UTC."""
-
-    tag = "LocalTime"
-
-    at: rx.Var[str]
-
-
 class WallSwitch(rx.Component):
     """The link that turns the wall layout on and off. The layout applies while the URL has `view=wall`."""
 
@@ -121,6 +113,15 @@ class CommandMenu(rx.Component):
     tag = "CommandMenu"
 
     pages: rx.Var[dict[str, str]]
+
+
+class TimeZoneForm(rx.Component):
+    """The form that stores the reader's time zone in the browser. It calls `on_changed` after a choice in any tab."""
+
+    library = "$/public/time-zone.js"
+    tag = "TimeZoneForm"
+
+    on_changed: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
 class DeviceCheck(rx.Component):

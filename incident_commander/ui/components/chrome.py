@@ -7,7 +7,7 @@ from ..hosting.links import asset_url
 from ..operator import OperatorState
 from ..ops import controls
 from ..ops.state import LiveState
-from .browser import CommandMenu
+from .browser import CommandMenu, TimeZoneForm
 from .dialogs import dialog, opener
 from .help import help_link
 from .icons import Typeface, icon
@@ -94,10 +94,14 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
             *(_menu_item(href, current) for href in _PAGES),
             help_link(rx.fragment(icon("book-open"), "Help"), "contents"),
             in_bar(),
+            _time_zone_item(),
             rx.el.button(icon("sun-moon"), "Light or dark", type="button", on_click=rx.toggle_color_mode),
             kind="menu",
         ),
-        dialog("settings", "Settings", *(_menu_item(href, current) for href in _SETTINGS), kind="menu"),
+        dialog(
+            "settings", "Settings", *(_menu_item(href, current) for href in _SETTINGS), _time_zone_item(), kind="menu"
+        ),
+        dialog("time-zone", "Time zone", TimeZoneForm.create(on_changed=OperatorState.reconnect)),
         controls.kill_switch(),
         operator(),
         toasts(),
@@ -105,9 +109,14 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
 
 
 def _footer() -> rx.Component:
-    """Render the version. It comes from the server's state, because a build of the pages can outlive a version."""
+    """Render the time zone and the version. The server sends the version, because a build can outlive a version."""
+    zone = opener(f"Time zone: {OperatorState.time_zone}", "time-zone", "link-button")
     release = rx.cond(OperatorState.release != "", f"Incident Commander {OperatorState.release}", "")
-    return rx.el.footer(release, class_name="page-footer")
+    return rx.el.footer(rx.cond(OperatorState.time_zone != "", zone), rx.el.span(release), class_name="page-footer")
+
+
+def _time_zone_item() -> rx.Component:
+    return opener(rx.fragment(icon("globe"), "Time zone", rx.el.small(OperatorState.time_zone)), "time-zone", "")
 
 
 def _stop() -> rx.Component:

@@ -8,6 +8,7 @@ import reflex as rx
 
 from ...access.overview import account_url, people
 from ...domain.base import Value
+from ...domain.texts.reader_zone import reading_in
 from ...onboarding.routes_editor import Outdated, RoutesEditor
 from ...onboarding.routes_review import MAX_LISTED
 from ...onboarding.routes_review import Review as Effect
@@ -15,12 +16,12 @@ from ...paging.on_call.threads import computed
 from ...views.on_call.forms import FORMS
 from ...views.on_call.forms.fields import Draft, FormField
 from ...views.operations import Operations
-from ..operator import TOAST, act, sentence
+from ..operator import TOAST, act, sentence, zone_of
 from ..services import access
 from .reading import PAGE_SIZE
 from .route_rows import RouteRow, route_row
 from .rows import TurnRow, shift_row
-from .state import Form, InvitationRow, OnCallState
+from .state import Form, InvitationRow, OnCallState, shown_to
 
 EDIT, SAVE = "edit on-call", f"{TOAST}save on-call"
 UNDO = "undo"
@@ -142,11 +143,12 @@ async def _propose(state: EditorState, operations: Operations, sent: Mapping[str
         await computed(lambda: FORMS[sent["kind"]](draft, sent["subject"]).submit(sent))
         effect = await _editor(operations).review(draft.routes)
     invited = {name: "approver" if name in draft.approvers else "responder" for name in draft.invited}
-    review = _review(sent["kind"], effect, invited, operations.database.now())
+    with reading_in(zone_of(state)):
+        review = _review(sent["kind"], effect, invited, operations.database.now())
     proposed = json.dumps([revision, None if is_undo else draft.routes, invited, review.risks], default=str)
     async with state:
         state._proposed = operations.database.cipher.encrypt(proposed.encode()).decode("ascii")
-        state.review = review
+        state.review = review.updated({"risks": shown_to(state, review.risks, operations)})
 
 
 def _review(kind: str, effect: Effect, invited: Mapping[str, str], now: datetime) -> Review:

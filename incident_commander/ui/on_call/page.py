@@ -3,7 +3,7 @@
 import reflex as rx
 from reflex.event import EventHandler
 
-from ..components.browser import Every, LocalTime
+from ..components.browser import Every
 from ..components.chrome import page
 from ..components.commands import command
 from ..components.operator import closed, control_form, field, form_dialog, may, problem, submit
@@ -125,7 +125,7 @@ def _pager() -> rx.Component:
 
 
 def _change(row: ChangeRow) -> rx.Component:
-    return rx.el.li(rx.el.div(rx.el.p(row.title, " · ", LocalTime.create(at=row.at)), muted(row.detail)))
+    return rx.el.li(rx.el.div(rx.el.p(row.title, " · ", row.at), muted(row.detail)))
 
 
 def dialogs() -> rx.Component:

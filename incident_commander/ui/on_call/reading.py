@@ -1,22 +1,26 @@
 """Reads what one viewer sees of the on-call page."""
 
 from collections.abc import Mapping
+from datetime import datetime
 from math import ceil
 
 from ...access.rights import Rights
 from ...domain.base import Value, utc_now
+from ...domain.texts.reader_zone import local_time
 from ...paging.on_call.outlook import snapshot
 from ...paging.on_call.threads import computed
 from ...paging.routes.preview import escalations
 from ...paging.routes.reloading import RETURNED
 from ...paging.routes.routing import Routing
 from ...paging.routes.stored import can_undo, stored_revision
+from ...views.local_times import local_text
 from ...views.on_call.forms.backup import backup_offers
 from ...views.on_call.forms.start import START_FIELDS
 from ...views.on_call.overview import OnCallOverview, overview
 from ...views.operations import Operations
 from .route_rows import route_row
 from .rows import card_of, recipient_row
+from .times import in_reader_zone, schedule_zones
 
 TABS = {"schedules": "Schedules", "escalation": "Escalation", "people": "People"}
 PAGE_SIZE = 25
@@ -24,7 +28,7 @@ PAGE_SIZE = 25
 
 
 class ChangeRow(Value):
-    """A change to the overrides or the routes. `at` is in ISO 8601."""
+    """A change to the overrides or the routes."""
 
     at: str
     title: str
@@ -52,6 +56,7 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         for each in found.people
         if each.name in people
     }
+    zones, now = schedule_zones(routing), utc_now()
     warnings = (*found.unreachable, *found.missing_backups, found.routes_difference, *found.routes_warnings)
     return await computed(lambda: _lists(found, routing, rights, expired, part), for_viewer=True) | {
         "tab": tab,
@@ -66,9 +71,19 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         "first_fields": START_FIELDS if may_edit and not found.has_routes else [],
         "routes_problem": found.routes_problem,
         "routes_returned": found.routes_problem == RETURNED,
-        "routes_warnings": [each for each in warnings if each],
-        "changes": [ChangeRow(at=f"{each.at:%FT%TZ}", title=each.title, detail=each.detail) for each in found.changes],
+        "routes_warnings": [in_reader_zone(each, zones, now) for each in warnings if each],
+        "changes": [
+            ChangeRow(
+                at=local_time(each.at, "%d %b %H:%M"), title=each.title, detail=_with_local_period(each.detail, now)
+            )
+            for each in found.changes
+        ],
     }
+
+
+def _with_local_period(detail: str, now: datetime) -> str:
+    """Convert the period of an override, but not the reason that a person gave for it."""
+    return local_text(detail, now, verbatim=[detail.partition(" UTC: ")[2]])
 
 
 def _lists(

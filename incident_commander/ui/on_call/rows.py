@@ -1,15 +1,20 @@
-"""Converts the schedule overview to the text that the page shows. Times are in each schedule's time zone."""
+"""Converts the schedule overview to the text that the page shows.
+
+Shifts are in the reader's time zone. The rule of a layer is in the time zone in which it is defined.
+"""
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from ...domain.base import Value
+from ...domain.texts.reader_zone import local, reader_zone
 from ...paging.on_call.changes import ShiftChange
 from ...paging.schedules.model import Layer
-from ...paging.schedules.wording import people_text, period_text, time_text
+from ...paging.schedules.wording import people_text, period_text
 from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview
 from ..operator import sentence
+from .times import in_reader_zone, shift_time
 
 _SOURCES = {"rotation": "Rotation", "ical": "Calendar", "pagerduty": "PagerDuty"}
 _DAYS = 14
@@ -59,8 +64,9 @@ class OverrideRow(Value):
 class ScheduleCard(Value):
     """A schedule as the page shows it. `next.who` is empty if nobody is on call after the current turn.
 
-    `replaces` prefills the override form. It is empty if people share a turn, so that the user has to choose.
-    `backup_offer` says why the rotation should get a backup of its own. It is empty if there is no such offer.
+    `zone` is the reader's time zone. `replaces` prefills the override form. It is empty if people share a turn, so
+    that the user has to choose. `backup_offer` says why the rotation should get a backup of its own. It is empty if
+    there is no such offer.
     """
 
     name: str
@@ -97,31 +103,33 @@ def card_of(
         people: The place of each person in the routes file, which determines their colour.
         offers: The result of `backup_offers`.
     """
-    zone, now = ZoneInfo(schedule.time_zone), schedule.now.start
-    midnight = now.astimezone(zone).replace(hour=0, minute=0, second=0, microsecond=0)
+    now = schedule.now.start
+    midnight = local(now).replace(hour=0, minute=0, second=0, microsecond=0)
     days = [midnight + timedelta(days=number) for number in range(_DAYS + 1)]
     return ScheduleCard(
         name=schedule.name,
         source=f"The next person in {schedule.backup_of}" if schedule.backup_of else _SOURCES[schedule.kind],
-        zone=schedule.time_zone,
-        now=_turn(schedule.now, zone, now),
-        next=_turn(schedule.next, zone, now) if schedule.next else TurnRow(),
-        week=[_turn(turn, zone, now) for turn in schedule.week],
+        zone=str(reader_zone()),
+        now=_turn(schedule.now, now),
+        next=_turn(schedule.next, now) if schedule.next else TurnRow(),
+        week=[_turn(turn, now) for turn in schedule.week],
         days=[f"{day:%a} {day.day}" for day in days[:-1]],
-        shifts=[_bar(turn, zone, now, midnight, people) for turn in schedule.two_weeks if turn.start < days[-1]],
-        layers=[_layer(f"{number} {schedule.name}", layer) for number, layer in enumerate(layers, 1)],
+        shifts=[_bar(turn, now, midnight, people) for turn in schedule.two_weeks if turn.start < days[-1]],
+        layers=[
+            _layer(f"{number} {schedule.name}", layer, schedule.time_zone) for number, layer in enumerate(layers, 1)
+        ],
         overrides=[
             OverrideRow(
                 id=each.id,
                 who=each.person + each.in_place_of,
-                when=_period(each.starts_at, each.ends_at, zone, now),
+                when=_period(each.starts_at, each.ends_at, now),
                 note=f"Added by {each.by}" + (f": {each.reason}" if each.reason else ""),
             )
             for each in schedule.overrides
         ],
         replaces="" if any(len(turn.people) > 1 for turn in schedule.two_weeks) else EVERYBODY,
         backup_offer=_backup_offer(offers[schedule.name]) if schedule.name in offers else "",
-        problems=list(schedule.problems),
+        problems=[in_reader_zone(each, [ZoneInfo(schedule.time_zone)], now) for each in schedule.problems],
         calendar_url=schedule.calendar_url,
     )
 
@@ -136,7 +144,8 @@ def recipient_row(recipient: RecipientOverview, account: str = "", expired: Sequ
 def shift_row(change: ShiftChange, now: datetime) -> TurnRow:
     """Convert a changed shift to the row that the preview shows."""
     who = f"{change.schedule}: {people_text(change.after)} instead of {people_text(change.before)}"
-    when = period_text(change.start, change.end, ZoneInfo(change.time_zone), now)
+    zone = ZoneInfo(change.time_zone)
+    when = in_reader_zone(period_text(change.start, change.end, zone, now), [zone], now)
     return TurnRow(who=who, when=sentence(when), is_gap=not change.after)
 
 
@@ -146,36 +155,36 @@ def _backup_offer(twin: str) -> str:
     return "The next person in this rotation can be its backup."
 
 
-def _bar(turn: OnCallTurn, zone: ZoneInfo, now: datetime, midnight: datetime, people: Mapping[str, int]) -> ShiftBar:
+def _bar(turn: OnCallTurn, now: datetime, midnight: datetime, people: Mapping[str, int]) -> ShiftBar:
     def percent(at: datetime | None) -> float:
-        return 100 if at is None else min(100, round((at.astimezone(zone) - midnight) / timedelta(days=_DAYS) * 100, 1))
+        return 100 if at is None else min(100, round((local(at) - midnight) / timedelta(days=_DAYS) * 100, 1))
 
     left, colour = percent(turn.start), str(people.get(turn.people[0], 0) % _COLOURS) if turn.people else "gap"
     width = f"{percent(turn.end) - left:.1f}%"
-    return ShiftBar(turn=_turn(turn, zone, now), left=f"{left}%", width=width, colour=colour)
+    return ShiftBar(turn=_turn(turn, now), left=f"{left}%", width=width, colour=colour)
 
 
-def _layer(key: str, layer: Layer) -> LayerRow:
+def _layer(key: str, layer: Layer, schedule_zone: str) -> LayerRow:
     turn = layer.rotation.capitalize() if layer.every == 1 else f"Every {layer.turn_days} days"
-    rule = f"{turn} at {layer.handover:%H:%M}, from {layer.start:%a %d %b %Y}"
+    rule = f"{turn} at {layer.handover:%H:%M} {layer.time_zone or schedule_zone}, from {layer.start:%a %d %b %Y}"
     rule += f" to {layer.end:%a %d %b %Y}" if layer.end else ""
     rule += "".join(f" · {each.written}" for each in layer.hours or ())
     return LayerRow(id=key, people=", ".join(" + ".join(each) for each in layer.people), rule=rule)
 
 
-def _turn(turn: OnCallTurn, zone: ZoneInfo, now: datetime) -> TurnRow:
-    end = turn.end or turn.start.replace(minute=0) + timedelta(days=1)
+def _turn(turn: OnCallTurn, now: datetime) -> TurnRow:
+    end = turn.end or local(turn.start).replace(minute=0) + timedelta(days=1)
     return TurnRow(
         who=people_text(turn.people) if turn.people else "Nobody",
-        when=_period(turn.start, turn.end, zone, now),
+        when=_period(turn.start, turn.end, now),
         is_gap=not turn.people,
         overridden=turn.overridden,
-        starts=f"{turn.start.astimezone(zone):%Y-%m-%dT%H:%M}" if turn.start > now else "",
-        ends=f"{end.astimezone(zone):%Y-%m-%dT%H:%M}",
+        starts=f"{local(turn.start):%Y-%m-%dT%H:%M}" if turn.start > now else "",
+        ends=f"{local(end):%Y-%m-%dT%H:%M}",
     )
 
 
-def _period(start: datetime, end: datetime | None, zone: ZoneInfo, now: datetime) -> str:
+def _period(start: datetime, end: datetime | None, now: datetime) -> str:
     if start <= now:
-        return f"Until {time_text(end, zone)}" if end else "Until further notice"
-    return f"{time_text(start, zone)} to {time_text(end, zone)}" if end else f"From {time_text(start, zone)}"
+        return f"Until {shift_time(end)}" if end else "Until further notice"
+    return f"{shift_time(start)} to {shift_time(end)}" if end else f"From {shift_time(start)}"

@@ -23,7 +23,7 @@ def schedules_tab() -> rx.Component:
 def _card(card: ScheduleCard) -> rx.Component:
     return rx.el.section(
         rx.el.header(
-            rx.el.div(rx.el.h2(card.name), muted(card.source, " · times in ", card.zone)),
+            rx.el.div(rx.el.h2(card.name), muted(card.source, " · times shown in ", card.zone)),
             rx.el.div(
                 edit_button("Settings", "schedule", card.name),
                 _override_button("Add an override", card, card.now, "secondary"),

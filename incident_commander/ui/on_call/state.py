@@ -1,9 +1,7 @@
 """The event handlers of the on-call page."""
 
 from collections import defaultdict
-from collections.abc import Awaitable, Callable
-from datetime import datetime
-from zoneinfo import ZoneInfo
+from collections.abc import Awaitable, Callable, Iterable
 
 import reflex as rx
 from sqlalchemy.exc import SQLAlchemyError
@@ -11,21 +9,22 @@ from sqlalchemy.exc import SQLAlchemyError
 from ...domain.base import Value, utc_now
 from ...domain.health import ON_CALL_PATH
 from ...domain.matchers import parse_matchers
+from ...domain.texts.reader_zone import reading_in, typed_time, zone_named
 from ...paging.on_call.changes import Unconfirmed
 from ...paging.on_call.overrides import OverrideAsked
 from ...paging.on_call.subscriptions import reset_subscriptions
 from ...paging.routes.preview import escalation_for
-from ...paging.schedules.wording import time_text
 from ...store import DatabaseClosed
 from ...views.on_call.forms.fields import FormField
 from ...views.on_call.overview import service_of
 from ...views.operations import Operations
 from ..hosting.links import server_url
-from ..operator import CALLER, TOAST, OperatorState, act, sentence
+from ..operator import CALLER, TOAST, OperatorState, act, sentence, zone_of
 from ..services import NotRunning, running
 from .reading import ChangeRow, read_page
 from .route_rows import RouteRow, route_row
 from .rows import EVERYBODY, RecipientRow, ScheduleCard
+from .times import in_reader_zone, schedule_zones, shift_time
 
 PATH = ON_CALL_PATH
 CONTROL = f"{TOAST}on-call"
@@ -88,6 +87,7 @@ class OnCallState(OperatorState):
     channels: list[RecipientRow] = []
     changes: list[ChangeRow] = []
     tests: list[TestRow] = []
+    _unconfirmed: list[str] = []
 
     @rx.event()
     async def look(self) -> None:
@@ -120,20 +120,18 @@ class OnCallState(OperatorState):
 
     @rx.event(background=True)
     async def add_override(self, form: Form) -> None:
-        """Put a person on call. The form's times are in the schedule's time zone."""
+        """Put a person on call. The form's times are in the time zone that it shows."""
 
         async def change(operations: Operations, by: str, form: Form) -> str:
-            on_call = operations.notifications.routing.on_call
-            known = on_call is not None and form["schedule"] in on_call.schedules
-            zone = on_call.zone(form["schedule"]) if on_call and known else ZoneInfo("UTC")
+            zone = zone_named(form["zone"])
             asked = {name: form[name] for name in ("schedule", "person", "reason")}
             if form["replaces"] not in ("", EVERYBODY):
                 asked["replaces"] = form["replaces"]
-            times = {"starts_at": _moment(form["starts"], zone), "ends_at": _moment(form["ends"], zone)}
+            times = {"starts_at": typed_time(form["starts"], zone), "ends_at": typed_time(form["ends"], zone)}
             added = await operations.overrides.add(
                 by, OverrideAsked.model_validate(asked | times), _confirmed(self, form)
             )
-            period = f"from {time_text(added.starts_at, zone)} to {time_text(added.ends_at, zone)}"
+            period = f"from {shift_time(added.starts_at)} to {shift_time(added.ends_at)}"
             return f"{added.person} is on call for {added.schedule}{added.in_place_of} {period}."
 
         await _apply(self, CONTROL, form, change)
@@ -178,7 +176,8 @@ class OnCallState(OperatorState):
     async def _read(self) -> None:
         try:
             query = self.router.url.query_parameters
-            shown = await read_page(running().operations, CALLER.get().rights, server_url(self.router), query)
+            with reading_in(zone_of(self)):  # an action also calls this method, and actions run in UTC
+                shown = await read_page(running().operations, CALLER.get().rights, server_url(self.router), query)
         except NotRunning as error:
             self.trouble = f"{sentence(str(error))}."
             return
@@ -197,6 +196,13 @@ class OnCallState(OperatorState):
                 setattr(self, name, value)
 
 
+def shown_to(state: OnCallState, sentences: Iterable[str], operations: Operations) -> list[str]:
+    """Convert the times in sentences about schedules to the viewer's time zone."""
+    zones = schedule_zones(operations.notifications.routing)
+    with reading_in(zone_of(state)):
+        return [in_reader_zone(each, zones, utc_now()) for each in sentences]
+
+
 async def _apply(
     state: OnCallState, control: str, form: Form, change: Callable[[Operations, str, Form], Awaitable[str]]
 ) -> None:
@@ -206,7 +212,8 @@ async def _apply(
             notice = await change(operations, by, answers)
         except Unconfirmed as error:
             async with state:
-                state.override_warnings = list(error.reasons)
+                state._unconfirmed = list(error.reasons)
+                state.override_warnings = shown_to(state, error.reasons, operations)
             raise ValueError("nothing has changed yet. Confirm the effects above to continue.") from None
         async with state:
             state.override_warnings = []
@@ -218,14 +225,7 @@ async def _apply(
 
 def _confirmed(state: OnCallState, form: Form) -> list[str]:
     """Return the warnings that the viewer was shown, if they have ticked the box below them."""
-    return list(state.override_warnings) if form["confirm"] else []
-
-
-def _moment(written: str, zone: ZoneInfo) -> datetime | None:
-    try:
-        return datetime.fromisoformat(written).replace(tzinfo=zone) if written else None
-    except ValueError:
-        raise ValueError(f"{written[:40]!r} is not a date with a time") from None
+    return list(state._unconfirmed) if form["confirm"] and state.override_warnings else []
 
 
 def _test_row(recipient: str, service: str, failure: str) -> TestRow:

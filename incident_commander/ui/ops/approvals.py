@@ -126,7 +126,7 @@ def _approve(row: ApprovalRow) -> rx.Component:
         expandable(
             "Why this needs approval",
             rx.el.p(row.reason),
-            rx.el.p(row.votes, ". Answer by ", row.expires, " UTC."),
+            rx.el.p(row.votes, ". Answer by ", row.expires, "."),
             rx.el.p("Plan fingerprint: ", rx.el.code(row.plan)),
         ),
         rx.cond(~_is_refused(row), _approval_form(row)),

@@ -10,13 +10,15 @@ from ...backtest.folder import UnknownBacktest
 from ...domain.questions import Exchange
 from ...replay.recording import UnreadableRecording
 from ...store import DatabaseClosed, UnknownIncident
-from ...views.conversations import MOST_REMEMBERED, Asker
+from ...views.conversations import MOST_REMEMBERED, Asker, in_reader_zone
 from ...views.pages.address import Address
 from ..operator import CALLER
 from ..services import NotRunning, running
 from .commands import Form
 
 log = logging.getLogger(__name__)
+
+_UNREADABLE = (NotRunning, UnknownIncident, UnreadableRecording, UnknownBacktest)
 
 
 class AskState(rx.State):
@@ -37,8 +39,8 @@ class AskState(rx.State):
         name, asker = Address.of(self.router.url.path, {}).incident, Asker.of(CALLER.get())
         self._switch(name, asker)
         if asker.conversation(name):
-            with contextlib.suppress(NotRunning, DatabaseClosed, SQLAlchemyError):  # the page reports these itself
-                self.exchanges = list(await running().operations.conversations.history(name, asker))
+            with contextlib.suppress(*_UNREADABLE, DatabaseClosed, SQLAlchemyError):  # the page reports these itself
+                self.exchanges = await _history(name, asker)
 
     @rx.event(background=True)
     async def ask(self, form: Form) -> None:
@@ -57,9 +59,9 @@ class AskState(rx.State):
                 async for exchange in answers:
                     async with self:
                         if (self.about, self._key) == (name, asker.key):
-                            self._show(exchange, is_new=not asked)
+                            self._show(in_reader_zone(exchange, data), is_new=not asked)
                     asked = exchange.id
-        except (NotRunning, UnknownIncident, UnreadableRecording, UnknownBacktest) as error:
+        except _UNREADABLE as error:
             trouble = f"The question could not be answered: {error}"
         except (DatabaseClosed, SQLAlchemyError):
             log.exception("incident=<%s> | a question could not be answered", name)
@@ -87,3 +89,11 @@ class AskState(rx.State):
     def _show(self, exchange: Exchange, *, is_new: bool) -> None:
         shown = [exchange if each.id == exchange.id else each for each in self.exchanges]
         self.exchanges = [*shown, exchange][-MOST_REMEMBERED:] if is_new else shown
+
+
+async def _history(name: str, asker: Asker) -> list[Exchange]:
+    exchanges = await running().operations.conversations.history(name, asker)
+    if not exchanges:
+        return []
+    data = await running().live.pages.incident(name, asker.within, is_signed_in=asker.is_signed_in)
+    return [in_reader_zone(each, data) for each in exchanges]

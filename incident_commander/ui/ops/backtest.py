@@ -72,7 +72,7 @@ def _incident(row: EpisodeRow) -> rx.Component:
     judgement = rx.cond(row.judgement != "", chip(row.judgement, row.judgement_state, "status"))
     saved = rx.cond(row.saved != "", f"{row.action_note}; {row.saved} min saved", row.action_note)
     return rx.el.li(
-        rx.el.div(rx.el.a(row.title, href=row.href), rx.el.p(rx.el.time(row.paged, " UTC"), class_name="figure-note")),
+        rx.el.div(rx.el.a(row.title, href=row.href), rx.el.p(rx.el.time(row.paged), class_name="figure-note")),
         rx.el.dl(
             part("Cause", row.cause, row.cause_note, naming),
             part("Would have done", row.action, saved, judgement),

@@ -16,6 +16,7 @@ from ...domain.manual import Closure
 from ...domain.plan import Argument
 from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
+from ...domain.texts.reader_zone import typed_time, zone_named
 from ...ingest import merge, move, split
 from ...paging.decisions.entitlement import Entitlement
 from ...paging.decisions.teams import Responder, Share, share_of
@@ -253,9 +254,7 @@ def after(duration: str, start: datetime) -> datetime:
 
 
 def _silence(form: Form) -> SilenceAsked:
-    start, end = (
-        datetime.fromisoformat(form[name]).replace(tzinfo=UTC) if form[name] else None for name in ("from", "until")
-    )
+    start, end = (typed_time(form[name], zone_named(form["zone"])) for name in ("from", "until"))
     period = {"starts_at": start, "ends_at": end or after(form["lasts"], start or datetime.now(UTC))}
     return SilenceAsked.model_validate(
         {name: form[name] for name in ("alert", "service", "environment", "matchers", "reason")} | period

@@ -24,9 +24,7 @@ def banner() -> rx.Component:
             switch.on,
             rx.el.p(
                 rx.el.strong("The kill switch is on: no action or rollback runs automatically. "),
-                rx.el.span(
-                    "Turned on by ", switch.by, rx.cond(switch.at != "", rx.el.span(" at ", switch.at, " UTC")), ": "
-                ),
+                rx.el.span("Turned on by ", switch.by, rx.cond(switch.at != "", rx.el.span(" at ", switch.at)), ": "),
                 rx.el.span(switch.reason),
                 " ",
                 opener("Turn it off", "kill-switch", "link-button"),
@@ -59,7 +57,7 @@ def kill_switch() -> rx.Component:
                 switch.by,
                 " at ",
                 switch.at,
-                " UTC: ",
+                ": ",
                 switch.reason,
             ),
         ),
@@ -146,7 +144,7 @@ def _level(cell: TrustCell) -> rx.Component:
 
 
 def _change(row: TrustChangeRow) -> rx.Component:
-    return rx.el.li(rx.el.time(row.at, " UTC", class_name="muted"), rx.el.p(row.text), muted(row.reason))
+    return rx.el.li(rx.el.time(row.at, class_name="muted"), rx.el.p(row.text), muted(row.reason))
 
 
 def advice(incident: rx.Var[str] | str) -> rx.Component:

@@ -226,8 +226,9 @@ def silence() -> rx.Component:
         _lasts(),
         expandable(
             "Maintenance window",
-            field("From (UTC)", "from", type="datetime-local"),
-            field("Until (UTC)", "until", type="datetime-local"),
+            field(f"From ({OperatorState.time_zone})", "from", type="datetime-local"),
+            field(f"Until ({OperatorState.time_zone})", "until", type="datetime-local"),
+            hidden("zone", OperatorState.time_zone),
         ),
         reason(),
         muted(

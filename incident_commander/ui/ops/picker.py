@@ -13,7 +13,7 @@ from ..components.browser import LongName
 from ..components.dialogs import opener
 from ..components.operator import may, option
 from ..components.panels import empty, placeholder
-from ..operator import CALLER, OperatorState, sentence
+from ..operator import CALLER, OperatorState, for_viewer, sentence
 from ..services import NotRunning, running
 from .state import LiveState
 
@@ -41,7 +41,8 @@ class PickerState(OperatorState):
         try:
             async with running().operations.database.read() as unit:
                 own, within = await unit.incidents.get(IncidentId(name)), CALLER.get().rights.within("respond")
-                self.found = await candidates(unit, own, search, alert, within, datetime.now(UTC))
+                found = await candidates(unit, own, search, alert, within, datetime.now(UTC))
+            self.found = for_viewer(self, found)
         except (NotRunning, UnknownIncident) as error:
             self.found, self.nothing = [], sentence(str(error))
 

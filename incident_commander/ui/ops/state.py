@@ -12,6 +12,7 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from ...domain.practice import ApproverKind
+from ...domain.texts.reader_zone import reader_zone
 from ...response.people.permission import TooManyRuns
 from ...views.ops import OpsView
 from ...views.pages.address import Address, incident_href
@@ -81,6 +82,7 @@ class OpsState(rx.State):
         address = allowed_address(url.path, url.query_parameters) or Address("other", within=())
         if url.path.rstrip("/") == PATH and (incident := url.query_parameters.get("incident")):
             return rx.redirect(incident_href(incident), replace=True)
+        address = replace(address, zone=reader_zone())
         if address.get("mine"):
             address = replace(address, viewer=CALLER.get().name)
         self.busy, self.origin = "", server_url(self.router)

@@ -26,7 +26,7 @@ from ...views.pages.address import LONGEST, incident_href
 from ...views.setup import SetupView, setup_view
 from ...views.setup_services import ServicesView, services_view
 from ..hosting.links import server_url
-from ..operator import OperatorState, act, sentence
+from ..operator import OperatorState, act, for_viewer, sentence
 from ..services import NotRunning, access, running
 
 Form = dict[str, str]
@@ -175,7 +175,7 @@ class SetupState(OperatorState):
 
     async def _read(self) -> None:
         try:
-            view = await setup_view(running().operations)
+            view = for_viewer(self, await setup_view(running().operations))
             services = await asyncio.to_thread(services_view, running().operations.setup)
         except NotRunning as error:
             self.trouble = text.as_sentence(str(error))
@@ -197,7 +197,7 @@ async def _apply(
         outcome = await work(operations.setup, by)
         await operations.setup.connections.reload()
         async with state:
-            state.outcome = outcome.updated({"step": step})
+            state.outcome = for_viewer(state, outcome.updated({"step": step}))
             state.saves += control.startswith("save")
             await state._read()
         return ""

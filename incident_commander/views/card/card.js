@@ -2,11 +2,15 @@
 const theme = localStorage.getItem("theme");
 if (theme === "dark" || theme === "light") document.documentElement.classList.add(theme);
 
+// The zone that the reader chose on the other pages. It is named, because it may not be that of the phone's clock.
+const timeZone = localStorage.getItem("time-zone");
+const zone = timeZone ? { timeZone, timeZoneName: "short" } : {};
+
 function showLocally(time) {
   const moment = new Date(time.dateTime);
   const day = "clock" in time.dataset || Math.abs(moment - Date.now()) < 12 * 3600_000 ? {} : { day: "numeric", month: "short" };
   time.title = time.textContent;
-  time.textContent = moment.toLocaleString("en-GB", { ...day, hour: "2-digit", minute: "2-digit" });
+  time.textContent = moment.toLocaleString("en-GB", { ...day, ...zone, hour: "2-digit", minute: "2-digit" }).replace(/ GMT(?=[+-])/, " UTC");
 }
 
 async function approve({ currentTarget: button, detail }) {

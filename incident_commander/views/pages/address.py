@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import UTC, timedelta, tzinfo
 from typing import Literal, Self, get_args
 from urllib.parse import quote, unquote, urlencode
 
@@ -66,6 +66,7 @@ class Address:
             services.
         viewer: The viewer's name. It is set only for the Mine filter, so that all other viewers share one address.
         is_signed_in: Whether the viewer may see what a model has read or said about the diffs of files on hosts.
+        zone: The time zone in which the viewer reads times.
     """
 
     page: Page
@@ -75,6 +76,7 @@ class Address:
     within: tuple[str, ...] | None = None
     viewer: str = ""
     is_signed_in: bool = False
+    zone: tzinfo = UTC
 
     @classmethod
     def of(cls, path: str, query: Mapping[str, str]) -> Self:

@@ -14,6 +14,7 @@ from ...response.people.permission import incident_named
 from ...store import Unit
 from ...store.incident_list import GROUPS, Filters
 from ..alerts import day_and_time
+from ..local_times import Verbatim
 
 MOST_SHOWN = 8
 _READ = 50
@@ -28,7 +29,7 @@ class Candidate(Value):
     """
 
     id: str
-    title: str
+    title: Verbatim
     severity: str
     details: str
     why: str

@@ -11,6 +11,7 @@ from ...domain.alert import URGENT
 from ...domain.base import Value
 from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
+from ...domain.texts.reader_zone import local, zone_name
 from ...domain.times import START_KINDS, incident_times
 from ...store import Unit
 from ...store.incident_list import GROUPS, Filters, Group, Moment, Responder, Sorting
@@ -199,10 +200,10 @@ async def _practice(unit: Unit, filters: Filters, moment: Moment) -> _Section:
 
 def _practice_row(record: IncidentRecord) -> IncidentRow:
     incident, started_at = record.incident, incident_times(record).started_at
-    clock = "simulated time" if incident.clock == "simulated" else "UTC"
+    clock = "simulated time" if incident.clock == "simulated" else zone_name(started_at)
     waiting: Group = "needs_you" if incident.status == "escalated" else "working"
     row = incident_row(incident, "over" if incident.ended_at else "taken" if incident.taken_by else waiting)
-    return row.updated({"group": "practice", "when": f"Started {started_at:%H:%M} {clock}"})
+    return row.updated({"group": "practice", "when": f"Started {local(started_at):%H:%M} {clock}"})
 
 
 def _heading(section: _Section) -> SectionRow:

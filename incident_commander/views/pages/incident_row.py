@@ -12,6 +12,7 @@ from ...domain.incident import Incident, Stage
 from ...domain.record import IncidentRecord
 from ...domain.texts.messages import some_of
 from ...domain.texts.model_texts import answer_line
+from ...domain.texts.reader_zone import local_time
 from ...domain.texts.titles import capitalised_title
 from ...domain.times import START_KINDS, incident_times
 from ...store import Unit
@@ -19,6 +20,7 @@ from ...store.incident_list import Group
 from ...store.model_opinions import readable_opinions
 from ...store.search.finding import is_label, search_words
 from ...store.search.words import folded, indexed, terms
+from ..local_times import Verbatim, local_text
 
 GROUP_NAMES: dict[Group, str] = {
     "needs_you": "Needs you", "taken": "Acknowledged", "working": "Agents at work", "low": "Low severity",
@@ -54,7 +56,7 @@ class IncidentRow(Value):
     """
 
     id: str = ""
-    title: str = ""
+    title: Verbatim = ""
     severity: str = ""
     group: str = ""
     state: str = ""
@@ -69,8 +71,8 @@ class IncidentRow(Value):
     practice: bool = False
     step: int = 0
     firing: int = 0
-    summary: str = ""
-    found_in: str = ""
+    summary: Verbatim = ""
+    found_in: Verbatim = ""
     folded: bool = False
 
 
@@ -92,7 +94,10 @@ async def incident_rows(
     summaries = {key: _line(capitalised_title(found)) for key, found in diagnoses.items() if found.cause}
     opinions = await readable_opinions(unit, incidents, may_read_model=may_read_model, is_signed_in=is_signed_in)
     summaries |= {key: answer_line(each) for key, each in opinions.items() if not each.is_replaced}
-    return [row.updated({"summary": summaries.get(row.id, "")}) for row in rows]
+    return [
+        row.updated({"summary": local_text(summaries.get(row.id, ""), incident.began_at)})
+        for row, incident in zip(rows, incidents, strict=True)
+    ]
 
 
 def incident_row(incident: Incident, group: Group, events: Sequence[Event] = ()) -> IncidentRow:
@@ -106,7 +111,7 @@ def incident_row(incident: Incident, group: Group, events: Sequence[Event] = ())
     lasted = f", lasted {times.duration.text}" if times.duration and not merged else ""
     runs = incident.ended_at is None and incident.clock == "wall"
     # The practice company has its own calendar, whose dates would only confuse.
-    began = "Simulated" if incident.clock == "simulated" else f"{times.started_at:%d %b %H:%M} UTC"
+    began = "Simulated" if incident.clock == "simulated" else local_time(times.started_at, "%d %b %H:%M")
     return IncidentRow(
         id=incident.id,
         title=incident.title,

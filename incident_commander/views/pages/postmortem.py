@@ -1,10 +1,12 @@
 """Builds the Postmortem tab. The address selects the audience (internal or public) and the version."""
 
 from collections.abc import Sequence
+from datetime import UTC
 
 from ...domain.pins import Pin
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Snapshot
+from ...domain.texts.reader_zone import reader_zone
 from ...response.people.versions import Version
 from ...store.manual_changes import NotPossible
 from ..markdown import as_html_around_figure
@@ -14,6 +16,7 @@ from ..reports.postmortems import Audience, postmortem_of
 from ..reports.public_incident import was_an_outage
 from ..reports.status.file import StatusFile
 from .address import BACKTEST, Address
+from .postmortem_times import postmortem_in_reader_zone
 
 
 def postmortem_view(
@@ -28,7 +31,10 @@ def postmortem_view(
         shown = postmortem_of(record, audience, status, number, pins)
     except NotPossible:
         shown = postmortem_of(record, audience, status, pins=pins)
-    before, after = as_html_around_figure(shown.markdown, folded=True)
+    is_edited = shown.number > 0 and bool(shown.versions[shown.number - 1].markdown)
+    keeps_zone = is_edited or audience == "public"
+    markdown = shown.markdown if keeps_zone else postmortem_in_reader_zone(shown.markdown, record)
+    before, after = as_html_around_figure(markdown, folded=True)
     figure = figure_of(record, snapshot) if audience == "internal" else None
     return PostmortemView(
         audience=audience,
@@ -41,8 +47,13 @@ def postmortem_view(
         revision=len(shown.versions),
         versions=("Generated from the ledger", *(_described(each, audience) for each in shown.versions)),
         editable=record.incident.traits.staffed and (audience == "public" or bool(record.postmortem)),
-        note=_publication(record, status, shown.versions) if audience == "public" else "",
+        note=_publication(record, status, shown.versions) if audience == "public" else _zone_note(is_edited),
     )
+
+
+def _zone_note(is_edited: bool) -> str:
+    differs = is_edited and reader_zone() is not UTC
+    return "This version was edited, so its times are shown as they were written." if differs else ""
 
 
 def _described(version: Version, audience: Audience) -> str:

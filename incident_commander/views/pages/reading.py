@@ -2,13 +2,16 @@
 
 from collections.abc import Collection
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, tzinfo
+
+from cachetools import LRUCache
 
 from ...actions.kill_switch import kill_switch
 from ...backtest.folder import UnknownBacktest
 from ...domain.base import IncidentId
 from ...domain.event import AgentRun
 from ...domain.manual import Silence
+from ...domain.texts.reader_zone import reader_zone
 from ...paging.silenced import silence_warning
 from ...paging.silences import moment, silences
 from ...replay.recording import UnreadableRecording
@@ -26,6 +29,7 @@ from ..investigate.selection import Selection
 from ..investigate.tab import precedence
 from ..learning import learning_view
 from ..limited import Within, record_within
+from ..local_times import with_local_times
 from ..memory import memory_views
 from ..operations import Operations
 from ..operator import approval_rows, fault_rows, kill_switch_view, quarantine_rows, trust_rows
@@ -47,6 +51,8 @@ from .risks import Risks
 from .tabs import selected_tab
 
 _RECENT = 30
+_MAX_DASHBOARDS = 200
+"""How many dashboards are cached. There is one for each combination of rights and time zone."""
 _TABS_WITH_SUMMARY = ("investigate", "now")
 _TABS_WITH_PINS = ("investigate", "timeline", "postmortem")
 
@@ -58,7 +64,9 @@ class Pages:
     operations: Operations
     recordings: RecordingsFolder
     status_file: StatusFile | None = None
-    _dashboards: dict[tuple[tuple[str, ...] | None, bool], Dashboard] = field(default_factory=dict, init=False)
+    _dashboards: LRUCache[tuple[tuple[str, ...] | None, bool, tzinfo], Dashboard] = field(
+        default_factory=lambda: LRUCache(_MAX_DASHBOARDS), init=False
+    )
     risks: Risks = field(default_factory=Risks, init=False)
 
     async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
@@ -78,7 +86,7 @@ class Pages:
 
         The result depends on the services that the viewer may read (`within`), but not on the filters of the list.
         """
-        viewers = within, is_signed_in
+        viewers = within, is_signed_in, reader_zone()
         if viewers not in self._dashboards:
             self._dashboards[viewers] = Dashboard(self.operations, within, self.risks, is_signed_in=is_signed_in)
         return await self._dashboards[viewers].view() | await self._demo(within)
@@ -193,11 +201,9 @@ class Pages:
                 action_items=action_items(data.record),
                 tracker=operations.action_items.tracker,
             )
-        return (
-            view
-            | top_view(data, datetime.now(UTC), operations.manual.silence)
-            | selected_tab(data, address, operations.rule, pins)
-        )
+        view |= top_view(data, datetime.now(UTC), operations.manual.silence)
+        view |= selected_tab(data, address, operations.rule, pins)
+        return with_local_times(view, incident.began_at)
 
     async def _automation(self, tab: str) -> OpsView:
         operations, now = self.operations, datetime.now(UTC)

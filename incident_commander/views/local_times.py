@@ -1,0 +1,141 @@
+"""Converts the UTC times in finished sentences, such as those of a stored diagnosis, to the reader's time zone.
+
+Only a time that is followed by `UTC` is converted, and the result names its zone. Converting twice is harmless.
+"""
+
+import re
+from calendar import isleap
+from collections.abc import Iterable
+from datetime import UTC, datetime, timedelta
+from functools import cache
+from typing import Annotated, TypeVar, cast
+
+from pydantic import BaseModel
+
+from ..domain.texts.reader_zone import local, reader_zone, zone_name
+
+T = TypeVar("T")
+
+VERBATIM = "verbatim"
+Verbatim = Annotated[str, VERBATIM]
+"""Text that `with_local_times` leaves alone: a log line, a command, a query, or anything that a person wrote."""
+
+_MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
+_WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+_ISO_DATE = r"(?P<iso>\d{4}-\d\d-\d\d)"
+_NAMED_DATE = (
+    rf"(?:(?P<weekday>{'|'.join(_WEEKDAYS)}) )?(?P<day>\d\d?) (?P<month>{'|'.join(_MONTHS)})(?: (?P<year>\d{{4}}))?"
+)
+_MOMENT = re.compile(rf"(?:(?:{_ISO_DATE}|{_NAMED_DATE})(?P<gap> at |,? ))?(?P<clock>\d\d:\d\d(?::\d\d)?)")
+_ANY_MOMENT = re.sub(r"\?P<\w+>", "?:", _MOMENT.pattern)
+_TIME_OR_PERIOD = (
+    rf"(?<![\w:.])(?:(?P<start>{_ANY_MOMENT})(?P<link> to | and | until ))?(?P<end>{_ANY_MOMENT}) UTC(?!\w|[+-]\d)"
+)
+# A quoted log line can contain quotations of its own, and has no closing mark if it was cut short.
+_INNER_QUOTATION = r'(?<=[\s=:,(\[{])"(?=\S)[^"]*"'
+_QUOTATION = rf""""(?:[^"]|{_INNER_QUOTATION})*"?|“[^”]*”?|`[^`]*`|(?<!\w)'[^']*'(?!\w)"""
+_QUOTATION_OR_TIME = re.compile(f"{_QUOTATION}|{_TIME_OR_PERIOD}")
+
+
+def with_local_times(view: T, near: datetime) -> T:
+    """Apply `local_text` to every text in a view, except in fields that are `Verbatim`."""
+    return view if reader_zone() is UTC else cast(T, _converted(view, near))
+
+
+def local_text(sentence: str, near: datetime, verbatim: Iterable[str] = ()) -> str:
+    """Return a sentence with its UTC times in the reader's time zone. Text in quotation marks is not changed.
+
+    Args:
+        near: A moment close to those in the sentence. It supplies any missing date, which determines whether daylight
+            saving time applies.
+        verbatim: Parts of the sentence that must not change either, such as a person's comment.
+    """
+    if " UTC" not in sentence or reader_zone() is UTC:
+        return sentence
+    kept = [f"(?i:{re.escape(each)})" for each in verbatim if " UTC" in each]
+    pattern = re.compile("|".join([*kept, _QUOTATION_OR_TIME.pattern])) if kept else _QUOTATION_OR_TIME
+
+    def replacement(found: re.Match[str]) -> str:
+        try:
+            return _local_period(found, near.astimezone(UTC)) if found["end"] else found[0]
+        except (ValueError, OverflowError):  # it only looks like a time, as 25:61 does
+            return found[0]
+
+    return pattern.sub(replacement, sentence)
+
+
+def nearest_moment(written: str, near: datetime) -> datetime:
+    """Parse a UTC time such as `26 Dec 07:07`, whose missing parts come from `near`. Raises ValueError."""
+    return _moment(_parts(written), near)
+
+
+def _converted(value: object, near: datetime) -> object:
+    if isinstance(value, str):
+        return local_text(value, near)
+    if isinstance(value, BaseModel):
+        fields = ((name, getattr(value, name)) for name in _convertible_fields(type(value)))
+        changed = {name: new for name, old in fields if (new := _converted(old, near)) is not old}
+        return value.model_copy(update=changed) if changed else value
+    if type(value) in (tuple, list):
+        items = cast(list[object], value)
+        converted = [_converted(each, near) for each in items]
+        return value if all(new is old for new, old in zip(converted, items, strict=True)) else type(items)(converted)
+    return value
+
+
+@cache
+def _convertible_fields(model: type[BaseModel]) -> tuple[str, ...]:
+    return tuple(name for name, field in model.model_fields.items() if VERBATIM not in field.metadata)
+
+
+def _local_period(found: re.Match[str], near: datetime) -> str:
+    """Convert a single time, or a period whose two ends share the word `UTC`."""
+    written_end = _parts(found["end"])
+    if not found["start"]:
+        end = _moment(written_end, near)
+        return f"{_written_like(written_end, end)} {zone_name(end)}"
+    written_start = _parts(found["start"])
+    start = _moment(written_start, _moment(written_end, near))
+    end = _moment(written_end, start)
+    if written_start["gap"] and not written_end["gap"]:
+        end += timedelta(days=1) if end < start else timedelta()
+        if local(start).date() != local(end).date():
+            written_end = written_start | {"clock": written_end["clock"]}
+    first_zone = "" if zone_name(start) == zone_name(end) else f" {zone_name(start)}"
+    first, last = _written_like(written_start, start), _written_like(written_end, end)
+    return f"{first}{first_zone}{found['link']}{last} {zone_name(end)}"
+
+
+def _parts(written: str) -> dict[str, str]:
+    found = _MOMENT.fullmatch(written)
+    if found is None:
+        raise ValueError(f"{written!r} is not a time")
+    return found.groupdict("")
+
+
+def _moment(written: dict[str, str], near: datetime) -> datetime:
+    """Return the moment that is closest to `near` among those that the text can mean."""
+    if written["iso"]:
+        dates = [written["iso"]]
+    elif written["month"]:
+        years = [int(written["year"])] if written["year"] else [near.year - 1, near.year, near.year + 1]
+        month, day = _MONTHS.index(written["month"]) + 1, int(written["day"])
+        dates = [f"{year}-{month:02}-{day:02}" for year in years if (month, day) != (2, 29) or isleap(year)]
+    else:
+        dates = [f"{near.date() + timedelta(days=days)}" for days in (-1, 0, 1)]
+    moments = [datetime.fromisoformat(f"{date}T{written['clock']}Z") for date in dates]
+    return min(moments, key=lambda moment: abs(moment - near))
+
+
+def _written_like(written: dict[str, str], moment: datetime) -> str:
+    """Format a moment in the reader's time zone, with the same parts as the text that it replaces."""
+    shown = local(moment)
+    clock = f"{shown:%H:%M:%S}"[: len(written["clock"])]
+    if written["iso"]:
+        return f"{shown:%Y-%m-%d}{written['gap']}{clock}"
+    if not written["month"]:
+        return clock
+    weekday = f"{shown:%a} " if written["weekday"] else ""
+    day = f"{shown:%d}" if written["day"].startswith("0") else shown.day
+    year = f" {shown.year}" if written["year"] else ""
+    return f"{weekday}{day} {shown:%b}{year}{written['gap']}{clock}"

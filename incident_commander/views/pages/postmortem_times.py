@@ -1,0 +1,58 @@
+"""Converts the times in a generated postmortem to the reader's time zone, for display only.
+
+The document is stored in UTC. Most of its times do not name that zone, so they are recognised by their place in it.
+"""
+
+import re
+from datetime import UTC, datetime
+
+from ...domain.record import IncidentRecord
+from ...domain.texts.reader_zone import local, reader_zone, zone_name
+from ...domain.times import incident_times
+from ..local_times import local_text, nearest_moment
+from ..timeline import written_by_people
+
+_TIME_OF_DAY = r"(?:(?P<day>\d\d? [A-Z][a-z]{2}) )?(?P<clock>\d\d:\d\d:\d\d)"
+_BEGINS_LINE = re.compile(rf"^(?P<before>\| |- |> \*\*.*?\*\*, ){_TIME_OF_DAY}(?= \| | · |: )")
+"""Matches the time of a key event, an action or a note."""
+_IN_SUMMARY = re.compile(
+    rf"(?P<before>\bAt |had begun earlier, at |The incident was (?:closed|resolved) at ){_TIME_OF_DAY}(?: UTC)?(?=[,.])"
+)
+_WRITTEN_BY_PEOPLE = ("# ", "> ", "- [")
+"""The beginnings of the title, the notes and the action items."""
+
+
+def postmortem_in_reader_zone(markdown: str, record: IncidentRecord) -> str:
+    """Return a generated postmortem with its times in the reader's time zone."""
+    if reader_zone() is UTC:
+        return markdown
+    start = incident_times(record).started_at
+    written = [each for event in record.events for each in written_by_people(event)]
+
+    def converted(line: str) -> str:
+        line = _BEGINS_LINE.sub(lambda found: _local_time_of_day(found, start, names_zone=False), line)
+        if line.startswith(_WRITTEN_BY_PEOPLE):
+            return line
+        line = _IN_SUMMARY.sub(lambda found: _local_time_of_day(found, start, names_zone=True), line)
+        return local_text(line, start, written)
+
+    markdown = markdown.replace("| Time (UTC) |", f"| Time ({zone_name(start)}) |", 1)
+    markdown = markdown.replace(f"severity** · {_date(start)}", f"severity** · {_date(local(start))}", 1)
+    return "\n".join(map(converted, markdown.split("\n")))
+
+
+def _date(day: datetime) -> str:
+    return f"{day.day} {day:%B %Y}"
+
+
+def _local_time_of_day(found: re.Match[str], start: datetime, *, names_zone: bool) -> str:
+    """Convert a time. As in the document, it has a date only if that differs from the incident's first day."""
+    day = found["day"] or f"{start:%d %b}"
+    try:
+        moment = nearest_moment(f"{day} {found['clock']}", start)
+    except ValueError:  # quoted text that only looks like a time
+        return found[0]
+    shown = local(moment)
+    date = "" if shown.date() == local(start).date() else f"{shown.day} {shown:%b} "
+    zone = f" {zone_name(moment)}" if names_zone or zone_name(moment) != zone_name(start) else ""
+    return f"{found['before']}{date}{shown:%H:%M:%S}{zone}"

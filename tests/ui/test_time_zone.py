@@ -1,0 +1,95 @@
+"""Each reader sees their own time zone, and nothing that is stored or sent depends on it."""
+
+import asyncio
+import json
+from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from incident_commander.domain.texts.reader_zone import reader_zone, reading_in
+from incident_commander.paging.schedules.wording import time_text
+from incident_commander.paging.silences import silences
+from incident_commander.ui import services
+from incident_commander.ui.live import Broadcaster
+from incident_commander.ui.on_call.times import in_reader_zone
+from incident_commander.ui.operator import act
+from incident_commander.views.pages.address import Address
+from incident_commander.views.pages.reading import Pages
+from tests.access.team import team_in
+from tests.running import REPOSITORY
+from tests.ui.doubles import RecordedSockets
+from tests.ui.test_confirmations import run, signed_in
+from tests.ui.test_operator import Session
+
+pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
+
+KOLKATA = ZoneInfo("Asia/Kolkata")
+WRITTEN = "deployed at 14:03 UTC"
+
+
+@pytest.fixture
+async def team(tmp_path):
+    async with team_in(tmp_path) as team:
+        services.provide(services.Services(team.commander.operations, None))
+        services.provide_access(team.commander.permission)
+        yield team
+        services.provide(None)
+
+
+async def test_readers_in_two_zones_get_their_own_times_and_the_same_words_of_people(team):
+    incident, state = await team.incident("checkout"), await signed_in()
+    await run(state, do="note", incident=incident, text=WRITTEN)
+    await run(state, do="snooze", incident=incident, lasts="1 hour")
+    await team.commander.operations.trust.throw_kill_switch(True, "Ada", WRITTEN)
+    async with team.commander.database.read() as unit:
+        until = (await unit.incidents.get(incident)).snoozed_until
+    sockets = RecordedSockets()
+    live = Broadcaster(sockets, Pages(team.commander.operations, None))
+    for zone in (KOLKATA, UTC):
+        await live.show(str(zone), Address("incident", incident, "timeline", zone=zone), "")
+    for zone, name in ((KOLKATA, "IST"), (UTC, "UTC")):
+        browser = sockets.browsers[str(zone)]
+        assert f"Snoozed until {until.astimezone(zone):%Y-%m-%d %H:%M:%S} {name}" in json.dumps(browser)
+        assert browser["kill_switch"]["at"].endswith(name)
+        assert json.dumps(browser).count(WRITTEN) == 2
+
+
+async def test_a_maintenance_window_is_typed_and_confirmed_in_the_readers_zone_and_stored_in_utc(team):
+    state, day = await signed_in(), (datetime.now(UTC) + timedelta(days=3)).date()
+    window = {"from": f"{day}T10:00", "until": f"{day}T12:00", "zone": "Asia/Kolkata"}
+    with reading_in(KOLKATA):
+        await run(state, do="silence", service="checkout", reason="maintenance", **window)
+    async with team.commander.database.read() as unit:
+        (silence,) = await silences(unit, datetime.now(UTC))
+    assert (silence.starts_at.isoformat(), f"{silence.ends_at:%H:%M}") == (f"{day}T04:30:00+00:00", "06:30")
+    assert state.notice.endswith("12:00 IST.")
+
+
+async def test_an_action_and_the_tasks_that_it_starts_run_in_utc(team):
+    state, zones = await signed_in(), []
+
+    async def started():
+        zones.append(reader_zone())
+
+    async def work(operations, by):
+        await asyncio.create_task(started())
+        return ""
+
+    with reading_in(KOLKATA):
+        await act(Session(state), "control", work)
+    assert zones == [UTC]
+
+
+def test_only_the_pages_know_the_readers_zone():
+    package = REPOSITORY / "incident_commander"
+    users = (each for each in package.rglob("*.py") if "reader_zone import" in each.read_text("utf-8"))
+    assert {each.relative_to(package).parts[0] for each in users} == {"ui", "views"}
+
+
+def test_a_warning_about_a_schedule_is_converted_unless_its_zone_is_ambiguous():
+    now, dublin = datetime(2026, 7, 6, 8, tzinfo=UTC), ZoneInfo("Europe/Dublin")
+    warning = f"Nobody is on call from {time_text(now, dublin)} on."
+    with reading_in(ZoneInfo("America/Los_Angeles")):
+        assert in_reader_zone(warning, [dublin], now) == "Nobody is on call from Mon 6 Jul 01:00 PDT on."
+        assert in_reader_zone(warning, [dublin, KOLKATA], now) == "Nobody is on call from Mon 6 Jul 09:00 IST on."

@@ -1,0 +1,90 @@
+"""Stored sentences are shown in the reader's time zone, and quoted text is not."""
+
+from datetime import UTC, datetime
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from incident_commander.domain.base import Value
+from incident_commander.domain.texts.reader_zone import reading_in, typed_time, zone_named
+from incident_commander.views.local_times import Verbatim, local_text, with_local_times
+
+NEAR = datetime(2026, 11, 23, 14, tzinfo=UTC)
+
+
+def shown(sentence, zone="Asia/Kolkata", near=NEAR, verbatim=()):
+    with reading_in(ZoneInfo(zone)):
+        once = local_text(sentence, near, verbatim)
+        assert local_text(once, near, verbatim) == once, "a second conversion changes nothing"
+    return once
+
+
+@pytest.mark.parametrize(
+    ("stored", "expected"),
+    [
+        ("It rose at 14:03:22 UTC, from 1%.", "It rose at 19:33:22 IST, from 1%."),
+        ("cart's errors and shop's began at 14:03 UTC", "cart's errors and shop's began at 19:33 IST"),
+        ("2026-12-31 23:03 UTC", "2027-01-01 04:33 IST"),
+        ("on 30 Nov at 23:03 UTC", "on 1 Dec at 04:33 IST"),
+        ("since 05 Nov 2026, 20:00 UTC", "since 06 Nov 2026, 01:30 IST"),
+        ("Until Mon 23 Nov 21:00 UTC", "Until Tue 24 Nov 02:30 IST"),
+        ("between 14:00:01 and 14:02:00 UTC", "between 19:30:01 and 19:32:00 IST"),
+        ("23 Nov 10:00 to 24 Nov 20:00 UTC", "23 Nov 15:30 to 25 Nov 01:30 IST"),
+        ("from 2026-11-23 18:00 to 19:00 UTC", "from 2026-11-23 23:30 to 2026-11-24 00:30 IST"),
+        ('It logged "down at 14:00 UTC" at 14:01 UTC.', 'It logged "down at 14:00 UTC" at 19:31 IST.'),
+    ],
+)
+def test_a_time_keeps_its_format_and_gets_the_readers_date_and_zone(stored, expected):
+    assert shown(stored) == expected
+
+
+@pytest.mark.parametrize(
+    "stored",
+    [
+        'It logged "cannot parse "2026-11-23 14:03:22 UTC" as a date".',
+        'It logged "{"time":"2026-11-23 14:03:22 UTC"}".',
+        'It logged "a line that was cut at 14:03 UTC…',
+        "Run `journalctl --since 14:03 UTC`.",
+        "journalctl --since '2026-11-23 14:03:22 UTC'",
+        "at 25:61 UTC, on 31 Feb 10:00 UTC, in 9999-12-31 23:59 UTC",
+        "14:03 UTC+2, 14:03 CET and 14:03",
+    ],
+)
+def test_quotations_and_anything_that_is_not_a_utc_time_stay_as_they_are(stored):
+    assert shown(stored) == stored
+
+
+def test_daylight_saving_time_follows_from_the_nearest_date():
+    change = datetime(2026, 10, 25, 0, 10, tzinfo=UTC)
+    assert shown("at 23:50 UTC", "Europe/Berlin", change) == "at 01:50 CEST"
+    assert shown("between 00:30 and 01:30 UTC", "Europe/Berlin", change) == "between 02:30 CEST and 02:30 CET"
+    assert shown("29 Feb 23:30 UTC", "Europe/Berlin", datetime(2028, 3, 5, tzinfo=UTC)) == "1 Mar 00:30 CET"
+    assert shown("at 14:00 UTC", "America/Sao_Paulo") == "at 11:00 UTC-03:00"
+
+
+def test_a_view_is_converted_except_for_what_people_wrote():
+    class Row(Value):
+        said: tuple[str, ...]
+        note: Verbatim
+
+    row = Row(said=("at 14:00 UTC",), note="at 14:00 UTC")
+    assert with_local_times([row], NEAR) == [row]
+    with reading_in(ZoneInfo("Asia/Kolkata")):
+        assert with_local_times([row], NEAR) == [Row(said=("at 19:30 IST",), note="at 14:00 UTC")]
+    assert shown("Done at 14:00 UTC until 15:00 UTC", verbatim=["done at 14:00 UTC"]).endswith("UTC until 20:30 IST")
+
+
+@pytest.mark.parametrize("name", [None, 5, [], "", "Mars/Olympus", "Asia", "../Asia/Kolkata", "localtime", "x" * 9999])
+def test_an_unknown_zone_is_utc(name):
+    assert zone_named(name) is UTC
+
+
+def test_a_typed_time_is_in_the_readers_zone_and_must_exist():
+    berlin = zone_named("Europe/Berlin")
+    assert typed_time("2026-10-25T02:30", berlin) == datetime(2026, 10, 25, 0, 30, tzinfo=UTC)
+    assert typed_time("", berlin) is None
+    with pytest.raises(ValueError, match="02:30 does not exist on that day in Europe/Berlin"):
+        typed_time("2026-03-29T02:30", berlin)
+    for written in ("soon", "0001-01-01T00:00"):
+        with pytest.raises(ValueError, match="is not a date with a time"):
+            typed_time(written, berlin)
