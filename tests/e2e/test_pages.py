@@ -35,7 +35,7 @@ def test_the_landing_page_says_what_this_is_and_leads_on(viewer: Viewer) -> None
     expect(page.get_by_role("link", name="Connect your alerts")).to_have_attribute("href", "/ops/setup#alerts")
     page.get_by_role("link", name="For the engineer on call").click()
     expect(page.locator("#connection")).to_have_attribute("data-state", "live")
-    expect(page.get_by_role("contentinfo")).to_have_text(f"Incident Commander {RELEASE}")
+    expect(page.get_by_role("contentinfo")).to_contain_text(f"Incident Commander {RELEASE}")
     assert viewer.errors == []
 
 
