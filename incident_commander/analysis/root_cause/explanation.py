@@ -1,6 +1,7 @@
 """Turns the ranking and the verdict into the diagnosis that people read and that is stored."""
 
 from collections import defaultdict
+from dataclasses import replace
 
 from ...domain.base import ServiceName
 from ...domain.findings import ChangedMetric, Defect, Diagnosis, Location
@@ -10,7 +11,7 @@ from ..logs.database_findings import with_database_findings
 from ..weights import says
 from .confidence import Confidence
 from .context import CauseContext
-from .headline import Statement, alert_quotations, statement_of
+from .headline import Statement, alert_quotations, statement_of, title_with_release
 from .host_defects import with_host_defect
 from .next_step import next_steps
 from .ranking import Ranking
@@ -54,7 +55,8 @@ def explain(ranking: Ranking, confidence: Confidence, context: CauseContext) -> 
 def _leading_statement(ranking: Ranking, context: CauseContext) -> Statement:
     if ranking.top is None or ranking.service_probability < MIN_LEAD_PROBABILITY:
         return Statement()
-    return statement_of(ranking.top, context)
+    statement = statement_of(ranking.top, context)
+    return replace(statement, title=title_with_release(statement.title, ranking.top, context))
 
 
 def _location(ranking: Ranking, confidence: Confidence) -> Location | None:

@@ -5,9 +5,11 @@ from dataclasses import dataclass
 
 from ...domain.findings import Evidence, Hypothesis
 from ...domain.telemetry import Signal
+from ...domain.texts.fault_texts import fault_title
 from ...domain.texts.title_limit import fits_title, with_short_name
 from ...domain.texts.titles import UNCONFIRMED, hypothesis_title
 from ...domain.texts.wording import listed
+from ..changes.reverting import COMMIT, SHORT_HASH_LENGTH
 from ..meaning.observation_kinds import HOST_CHANGES
 from ..observations import Observation
 from ..observations.observation import follows
@@ -22,6 +24,8 @@ _MAX_SURGE_LAG_SECONDS = 45.0
 _MIN_REASON_STRENGTH = 0.6
 """The strength at which what followed a change is specific enough to become the title."""
 _MAX_AFFECTED_SERVICES = 2
+_MAX_RELEASE_CHARACTERS = 24
+"""The longest name of a release that a title includes. Longer ones are generated IDs that say nothing."""
 
 _TRIGGER_PHRASES = {"demand": " under a surge of traffic", "changed": " after a restart or a change", "setting": ""}
 """The kinds of observation that can trigger a fault, and what each adds to the statement of that fault."""
@@ -52,6 +56,26 @@ def statement_of(hypothesis: Hypothesis, context: CauseContext) -> Statement:
         return Statement(title)
     quotation = _as_clause(evidence.what, hypothesis.service)
     return Statement(title, (quotation,), f"{title}: {quotation}")
+
+
+def title_with_release(title: str, hypothesis: Hypothesis, context: CauseContext) -> str:
+    """Name the release that a hypothesis blames, because that is what a person is asked to roll back.
+
+    If the title has no room for it, the shorter statement of the kind of fault is used. A defect keeps its own title.
+    """
+    deployments = {each.reference for each in context.reading.telemetry.changes if each.kind == "deploy"}
+    if hypothesis.defect is not None or hypothesis.change is None or hypothesis.change not in deployments:
+        return title
+    name = hypothesis.change[:SHORT_HASH_LENGTH] if COMMIT.fullmatch(hypothesis.change) else hypothesis.change
+    release = f"release {name}" if len(name) <= _MAX_RELEASE_CHARACTERS else "a release"
+    statement = title.removesuffix(_TRIGGER_PHRASES["changed"])
+    of_fault = fault_title(hypothesis.fault, hypothesis.service)
+    titles = [] if statement == of_fault else [f"{statement} after {release}"]
+    if hypothesis.fault == "bad_deploy":
+        titles.append(f"{release} broke {hypothesis.service}")
+    elif hypothesis.fault != "unknown":
+        titles.append(f"{of_fault} after {release}")
+    return next((each for each in titles if fits_title(f"{UNCONFIRMED} {each}")), title)
 
 
 def alert_quotations(context: CauseContext) -> tuple[str, ...]:
