@@ -60,7 +60,8 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         upcoming = None if share.holder else await upcoming_page(database, routing, incident_id, person)
         may_read, may_quote = _may_read(reader, incident), _may_quote_model(notifications, reader, person)
         summary = await summary_of(database, incident, upcoming, may_read=may_read, may_quote_model=may_quote)
-        onward: tuple[Choice, ...] = (Choice("Open incident", url),)
+        investigate = Choice("Investigate", f"{url}?tab=investigate")
+        onward: tuple[Choice, ...] = (investigate if summary.needs_investigation else Choice("Open incident", url),)
         options, refusal = await _to_approve(services, permission.identity.accounts, incident, reader, person)
         summary = replace(summary, approval_refusal=refusal)
         if options:

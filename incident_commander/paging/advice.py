@@ -13,6 +13,8 @@ from ..domain.texts.stored_reasons import current_question
 from ..domain.texts.wording import one_line
 
 LONGEST_SENTENCE = 500
+_MAX_STEP_CHARACTERS = 1200
+"""A limit for absurd input only. A next step that is cut short cannot be followed."""
 _CHECK_THE_MODEL = "Check the model's evidence, and fix the cause if you agree with it."
 _FIND_ANOTHER_FIX = "Check the evidence, and look for another fix."
 _NOT_SET_UP = (TRUST_RULE, "no-policy")
@@ -84,4 +86,4 @@ def _next_look(diagnosis: Diagnosis | None, opinion: ModelOpinion | None) -> str
     if only_model_has_cause:
         return _CHECK_THE_MODEL
     question = current_question(diagnosis) if diagnosis else ""
-    return one_line(question, LONGEST_SENTENCE) if question else CHECK_THE_ALERT
+    return one_line(question, _MAX_STEP_CHARACTERS) if question else CHECK_THE_ALERT

@@ -81,7 +81,7 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
     with (
         start_blocking_portal() as portal,
         portal.wrap_async_context_manager(outage(tmp_path, monkeypatch)) as night,
-        browser.new_context(viewport={"width": width, "height": 844}, timezone_id=ZONE) as context,
+        browser.new_context(viewport={"width": width, "height": 664}, timezone_id=ZONE) as context,
     ):
 
         def record():
@@ -104,9 +104,10 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
         page = context.new_page()
         page.goto(link)
         shown = look()
-        assert (len(shown.split()) < 60, "UTC" in shown) == (True, False)
+        assert (len(page.locator("main").inner_text().split()) < 60, "UTC" in shown) == (True, False)
         assert f"Critical since {record().began_at.astimezone(ZoneInfo(ZONE)):%H:%M}" in shown
         assert re.search(r"Root cause: .*Scale out search .*Escalates to ben at \d\d:\d\d\.", shown, re.DOTALL)
+        expect(page.locator("main")).to_be_in_viewport(ratio=1)
         expect(page.locator("figure svg")).to_be_visible()
         assert record().incident.taken_by == ""
         if width == 1440:

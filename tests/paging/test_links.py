@@ -189,7 +189,9 @@ async def test_the_card_shows_a_handover_with_its_reason(shop):
 async def test_the_card_shows_the_summary_of_the_alert_while_the_cause_is_unknown(shop):
     await shop.fire("Errors")
     await shop.intake.accept([shop.alerts["Errors"].updated({"annotations": {"summary": "42 % of payments fail"}})])
-    assert "42 % of payments fail" in (await shop.client.get(link_of(shop, "ana"))).text
+    card = (await shop.client.get(link_of(shop, "ana"))).text
+    assert "42 % of payments fail" in card
+    assert '?tab=investigate">Investigate</a>' in card
 
 
 async def test_the_card_has_the_models_title_only_if_a_message_to_its_owner_may_have_it(shop):

@@ -23,7 +23,6 @@ from incident_commander.telemetry.case_folder import read_case
 from incident_commander.telemetry.log_parsing.stack_traces import cause_first
 from incident_commander.ui.demo import slides
 from incident_commander.views import memory
-from incident_commander.views.card import content
 from incident_commander.views.case_report import DiagnosedCase
 from incident_commander.views.case_text import case_text
 from incident_commander.views.dashboard import situation
@@ -36,6 +35,7 @@ from incident_commander.views.recording import claims, summary
 from tests.analysis.observations.test_walk import FAILING, NOW, POOL_FULL, found, logged
 from tests.telemetry.case_folder.cases import small_case
 from tests.ui import story
+from tests.views.test_card import card_text
 from tests.views.test_known_place import LOCATED, record_of
 
 READ_ONLY = "mysql is read-only and refuses writes"
@@ -74,7 +74,7 @@ def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:
         "timeline": event_text(record.events[-1]).line,
         "notification": body_of(record, (), "https://ops.example", NOW),
         "Slack": str(escalation(record.incident, "", "https://ops.example", diagnosis)),
-        "card": content._built_in_cause(record),
+        "card": card_text(record),
         "band": str(situation._outage(record)),
         "agent": finding_of("diagnosis", record).text,
         "MCP": f"{explained.title} {explained.cause} {explained.missing_data}",

@@ -1,14 +1,19 @@
 """Decides what the card says about an incident. A reader who has only the link sees what the messages say."""
 
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
 
+from ...domain.alert import SEVERITIES, Alert
 from ...domain.approval_options import shown_options
 from ...domain.incident import Incident
 from ...domain.model_opinion import ModelOpinion
 from ...domain.record import IncidentRecord
+from ...domain.telemetry import Snapshot
 from ...domain.texts import wording as text
+from ...domain.texts.diagnosis_texts import quotation_lines
 from ...domain.texts.messages import some_of
+from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import (
     checks_text,
     for_message,
@@ -18,12 +23,14 @@ from ...domain.texts.model_texts import (
     title_label,
 )
 from ...domain.texts.proposal_texts import options_text
+from ...ingest.titles import MOST_CHARACTERS
 from ...paging.decisions.upcoming import UpcomingPage
-from ...paging.incident_text import alert_text, assignment_line, cause_lines, next_step, pending_handover
+from ...paging.incident_text import alert_text, assignment_line, cause_summary, next_step, pending_handover
 from ...response.snapshots import load_snapshot
 from ...store import Database
 from ..charts import ChartView
 from ..pages.plots import incident_plots
+from .trimming import without_raw_labels, without_repeats
 
 MOST_NAMES = 3
 
@@ -33,9 +40,12 @@ class Summary:
     """The facts about an incident that the card shows.
 
     Attributes:
-        symptom: The alert's own summary. It is empty once a cause is known, to keep the card short.
+        symptom: The most severe alert's own summary, unless the title already says it.
         handover: Who has handed the incident over to whom and why, until it is acknowledged.
-        cause: The incident's answer or the best lead, followed by the missing data.
+        cause: The incident's answer or the best lead, without quotations.
+        evidence: The log lines and measurements that the built-in checks quote.
+        missing: What could not be read, if the cause is not known.
+        needs_investigation: Whether the incident is open and neither the checks nor a model have found its cause.
         cause_label: Says that `cause` is a model's own title. It is empty for any other text.
         other_opinion: What the built-in checks say if a model's conclusion is the answer, or else that conclusion.
         next_step: The next step, or the plans if `needs_approval` is set.
@@ -51,12 +61,15 @@ class Summary:
     handover: str
     next_step: str
     needs_approval: bool
-    escalation: str
-    escalates_at: datetime | None
     plot: ChartView | None
+    escalation: str = ""
+    escalates_at: datetime | None = None
     approval_refusal: str = ""
     cause_label: str = ""
     other_opinion: str = ""
+    evidence: tuple[str, ...] = ()
+    missing: str = ""
+    needs_investigation: bool = False
 
 
 async def summary_of(
@@ -75,26 +88,42 @@ async def summary_of(
     async with database.read(urgent=True) as unit:
         record = IncidentRecord(incident, await unit.ledger.of_incident(incident.id))
         firing = [each for each in await unit.alerts.of_incident(incident.id) if each.status == "firing"]
-        plots = incident_plots(record, await load_snapshot(unit, incident.id)) if may_read else ()
-    options = shown_options(record)
-    step = options_text(options) if options else next_step(record)
+        snapshot = await load_snapshot(unit, incident.id) if may_read else Snapshot()
+    summary = summary_of_record(record, firing, snapshot, may_quote_model=may_quote_model)
+    if upcoming is None:
+        return summary
+    escalation = f"Escalates to {some_of(upcoming.names, MOST_NAMES)}" if may_read else "Escalates"
+    return replace(summary, escalation=escalation, escalates_at=upcoming.at)
+
+
+def summary_of_record(
+    record: IncidentRecord, firing: Sequence[Alert], snapshot: Snapshot, *, may_quote_model: bool = False
+) -> Summary:
+    """Return the card's facts, except for the next escalation."""
+    incident, options = record.incident, shown_options(record)
+    is_open = incident.ended_at is None
     opinion = record.model_opinion and for_message(record.model_opinion, incident, may_quote=may_quote_model)
     leading = opinion if opinion and opinion.leads else None
     has_answer = bool(record.diagnosis and record.diagnosis.cause) or leading is not None
+    worst_first = sorted(firing, key=lambda alert: SEVERITIES.index(alert.severity))
+    title = text.one_line(incident.title, MOST_CHARACTERS)
+    step = text.full_stop(options_text(options) if options else next_step(record)) if is_open else ""
+    _, symptom, new_step = without_repeats((title, without_raw_labels(alert_text(record, worst_first)), step))
     return Summary(
         severity=incident.severity,
-        title=text.one_line(incident.title, 160),
+        title=title,
         began_at=record.began_at,
-        symptom="" if has_answer else text.one_line(alert_text(record, firing), 120),
+        symptom=symptom,
         cause=opinion_title(leading) if leading else _built_in_cause(record),
         cause_label=title_label(leading) if leading else "",
         other_opinion=_other_opinion(opinion),
+        evidence=_evidence(record),
+        missing=missing_data(record.diagnosis),
         handover=assignment_line(record) if pending_handover(record) else "",
-        next_step="" if incident.ended_at else text.full_stop(step),
+        next_step=step if options else new_step or step,
         needs_approval=bool(options),
-        escalation=f"Escalates to {some_of(upcoming.names, MOST_NAMES)}" if upcoming and may_read else "Escalates",
-        escalates_at=upcoming.at if upcoming else None,
-        plot=next(iter(plots), None),
+        needs_investigation=is_open and not has_answer,
+        plot=next(iter(incident_plots(record, snapshot)), None),
     )
 
 
@@ -107,5 +136,10 @@ def _other_opinion(opinion: ModelOpinion | None) -> str:
 
 
 def _built_in_cause(record: IncidentRecord) -> str:
-    said = " ".join(text.full_stop(line) for line in cause_lines(record, None))
-    return said or ("" if record.incident.ended_at else "The root cause is not known yet.")
+    return cause_summary(record) or ("" if record.incident.ended_at else "The root cause is not known yet.")
+
+
+def _evidence(record: IncidentRecord) -> tuple[str, ...]:
+    """Return the quotations, except for those of an alert, which only repeat the symptom and add raw labels."""
+    quotations = quotation_lines(record.diagnosis) if record.diagnosis else ()
+    return tuple(each for each in quotations if not each.startswith("the alert "))

@@ -15,24 +15,20 @@ from ..operator import ApprovalRow
 from .choices import Choice, Offer
 from .content import Summary
 
-MOST_WORDS = 59
-"""The most words that a person who has just woken up is asked to read. Beyond it, the next step is folded.
-
-A proposed fix is never folded.
-"""
-_FEWEST_WORDS_OF_STEP = 4
+_MAX_ROOMY_CHARACTERS = 440
+"""The amount of text that fits above the buttons in a phone's browser (390 by 664 px). More is set in smaller type."""
 _CLOCK = re.compile(r"\b([01]\d|2[0-3]):([0-5]\d)(?::[0-5]\d)? UTC\b")
 _BRAND = "Incident Commander"
 
 
 def card_page(summary: Summary, offer: Offer) -> str:
+    """Return the card. What a person needs in order to respond comes before the buttons, and the details follow."""
     symptom = f"<p>{escape(summary.symptom)}</p>" if summary.symptom else ""
-    above = _heading(summary) + symptom + _cause(summary) + (_plot(summary.plot) if summary.plot else "")
-    below = _warnings(summary.approval_refusal, summary.handover)
+    content = _heading(summary) + symptom + _cause(summary) + _step(summary)
+    content += _warnings(summary.approval_refusal, summary.handover)
     if summary.escalates_at is not None:
-        below += f'<p class="soft">{escape(summary.escalation)} at {_time(summary.escalates_at)}.</p>'
-    below += _footer(offer)
-    return _page(summary.title, above + _step(summary, f"{above} {below}") + below, summary.severity)
+        content += f'<p class="soft">{escape(summary.escalation)} at {_time(summary.escalates_at)}.</p>'
+    return _page(summary.title, content + _footer(offer), summary.severity, _details(summary))
 
 
 def approval_page(summary: Summary, options: Sequence[ApprovalRow], approver: str, incident_url: str) -> str:
@@ -106,18 +102,21 @@ def _cause(summary: Summary) -> str:
     return f'<div class="answer">{label}<p class="cause">{cause}</p>{other_opinion}</div>'
 
 
-def _step(summary: Summary, surroundings: str) -> str:
-    """Return the proposed fix, or else as much of the next step as the card's other HTML leaves room for."""
-    if not (words := summary.next_step.split()):
+def _step(summary: Summary) -> str:
+    if not summary.next_step:
         return ""
     label = "Proposed fix" if summary.needs_approval else "Next step"
-    used = len(re.sub("<[^>]*>", " ", f"{_BRAND} {label} {surroundings}".replace("</time>", "")).split())
-    shown = max(MOST_WORDS - used, _FEWEST_WORDS_OF_STEP)
-    body = f"<p>{escape(summary.next_step)}</p>"
-    if len(words) > shown and not summary.needs_approval:
-        start, rest = (escape(" ".join(part)) for part in (words[:shown], words[shown:]))
-        body = f'<details class="rest"><summary>{start}</summary>{rest}</details>'
-    return f'<section class="step"><h2>{label}</h2>{body}</section>'
+    return f'<section class="step"><h2>{label}</h2><p>{_with_times(summary.next_step, summary.began_at)}</p></section>'
+
+
+def _details(summary: Summary) -> str:
+    """Return the plot, the missing data and the evidence, as a panel below the card."""
+    content = _plot(summary.plot) if summary.plot else ""
+    if summary.missing:
+        content += f'<p class="soft">{_with_times(summary.missing, summary.began_at)}</p>'
+    if quotations := "".join(f"<p>{_with_times(each, summary.began_at)}</p>" for each in summary.evidence):
+        content += f'<details class="soft"><summary>Evidence</summary>{quotations}</details>'
+    return f'<aside aria-label="Details">{content}</aside>' if content else ""
 
 
 def _footer(offer: Offer) -> str:
@@ -169,11 +168,14 @@ def _with_times(sentence: str, near: datetime) -> str:
     return _CLOCK.sub(marked, escape(sentence))
 
 
-def _page(title: str, content: str, severity: str = "") -> str:
+def _page(title: str, content: str, severity: str = "", details: str = "") -> str:
+    visible_text = re.sub(r"<details.*?</details>|<[^>]*>", "", content)
+    characters = len(visible_text) + len(title)  # the heading's large type needs twice the room
+    density = "dense" if characters > _MAX_ROOMY_CHARACTERS else "roomy"
     return (
         f'<!doctype html><html lang="en"><head>{_head()}<title>{escape(title)} · {_BRAND}</title></head><body>'
         f'<header><img src="{_logo()}" alt="">{_BRAND}</header>'
-        f'<main data-severity="{severity}">{content}</main></body></html>'
+        f'<main class="{density}" data-severity="{severity}">{content}</main>{details}</body></html>'
     )
 
 
