@@ -7,6 +7,8 @@ docs/how-to/impact.md.
 from datetime import datetime, timedelta
 from typing import Literal, NamedTuple
 
+from pydantic import Field
+
 from .base import JsonObject, UtcDatetime, Value
 from .event import EventKind
 from .impact import Assessment
@@ -15,7 +17,7 @@ from .record import Comparison, IncidentRecord
 from .texts import wording as text
 
 StartBasis = Literal["fault", "metrics", "alert"]
-TimeLabel = Literal["Started", "Detected", "Acknowledged", "Recovered", "Resolved", "Handed over"]
+TimeLabel = Literal["First sign", "Started", "Detected", "Acknowledged", "Recovered", "Resolved", "Handed over"]
 
 START_KINDS: tuple[EventKind, ...] = ("impact.assessed", "impact.compared")
 """The kinds of event that determine an incident's start. These events are enough to compute its start and duration."""
@@ -28,6 +30,8 @@ MEANINGS = {
     TO_RESOLVE: "from the start until the incident was resolved or closed",
     TO_HAND_OVER: "from the start until the agents handed the incident to a person",
 }
+_MIN_FIRST_SIGN_LEAD = timedelta(minutes=1)
+"""Pages show times to the minute, so a first sign that is closer to the start adds nothing."""
 _STARTS: dict[StartBasis, str] = {
     "fault": "the simulated fault began",
     "metrics": "requests began to fail",
@@ -64,6 +68,8 @@ class IncidentTimes(Value):
     Attributes:
         start_basis: The kind of data that the start time was taken from. The value is `alert` unless an earlier start
             is found after the incident has ended.
+        first_sign_at: When the problem first showed in the telemetry of the faulty service, if that was clearly before
+            the start. Customers may not have been affected yet, so no duration is measured from it.
         recovered_at: When the symptoms ended. Also None if the incident was closed while alerts were firing.
         handed_over_at: When a practice incident was handed over to a person, which ends the incident. Such an incident
             has no resolution time.
@@ -72,6 +78,7 @@ class IncidentTimes(Value):
     started_at: UtcDatetime
     start_basis: StartBasis
     detected_at: UtcDatetime
+    first_sign_at: UtcDatetime | None = Field(default=None, exclude_if=lambda at: at is None)
     acknowledged_at: UtcDatetime | None = None
     recovered_at: UtcDatetime | None = None
     resolved_at: UtcDatetime | None = None
@@ -106,6 +113,7 @@ class IncidentTimes(Value):
         """Return the incident's known times, oldest first."""
         recovery = "customers were no longer affected" if self.practice else "the last alert stopped firing"
         named: tuple[tuple[TimeLabel, datetime | None, str], ...] = (
+            ("First sign", self.first_sign_at, "the problem first showed in the telemetry"),
             ("Started", self.started_at, _STARTS[self.start_basis]),
             ("Detected", self.detected_at, "the incident was opened"),
             ("Acknowledged", self.acknowledged_at, "a person responded"),
@@ -127,6 +135,7 @@ def incident_times(record: IncidentRecord) -> IncidentTimes:
         started_at=started_at,
         start_basis=basis,
         detected_at=incident.opened_at,
+        first_sign_at=_first_sign(record, started_at),
         acknowledged_at=next(responses, None),
         recovered_at=comparison.recovered_at if comparison else _last_alert_stopped(incident, record),
         resolved_at=None if handed_over else incident.ended_at,
@@ -162,6 +171,15 @@ def is_response(kind: EventKind, payload: JsonObject) -> bool:
 def seconds_between(since: datetime, until: datetime) -> float:
     """Return the number of seconds from `since` to `until`, or 0 if `until` is earlier."""
     return max(0.0, (until - since).total_seconds())
+
+
+def _first_sign(record: IncidentRecord, started_at: datetime) -> datetime | None:
+    """Return when the problems of the faulty service began, if the service is known and that was before the start."""
+    found = record.diagnosis
+    if found is None or found.location is None or record.incident.traits.simulated or not (found.cause or found.place):
+        return None
+    since = found.location.since
+    return since if since is not None and since <= started_at - _MIN_FIRST_SIGN_LEAD else None
 
 
 def _last_alert_stopped(incident: Incident, record: IncidentRecord) -> datetime | None:

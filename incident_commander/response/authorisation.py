@@ -58,7 +58,7 @@ def no_cure(record: IncidentRecord) -> str:
     cause = record.diagnosis.cause if record.diagnosis else None
     if cause is None or cause.defect is None or record.order or [plan.action for plan in record.plans] != [None]:
         return ""
-    return f"No available action can fix this, so the agents did not vote. {cause.defect.what} {cause.defect.fix}"
+    return "No available action can fix this cause, so the agents did not vote."
 
 
 def policy_refusal(decided: Authorisation, plan: Plan) -> str:

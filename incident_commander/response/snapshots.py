@@ -78,7 +78,9 @@ def _snapshot(record: IncidentRecord, found: Diagnosis, seen: Observations) -> S
     calls = [(caller, callee) for caller, callees in call_graph(seen).callees.items() for callee in callees]
     calls = sorted((call for call in calls if involved & {*call}), key=lambda call: (-len(involved & {*call}), call))
     changes = sorted(seen.changes, key=lambda change: change.at, reverse=True)
-    measured = {each.service for each in seen.metrics if (each.timestamps >= seen.onset_hint.timestamp()).any()}
+    began = (found.location and found.location.since) or seen.onset_hint
+    since = min(seen.onset_hint, max(began, seen.onset_hint - _BEFORE_ALERT))  # no sample may follow a new alert yet
+    measured = {each.service for each in seen.metrics if (each.timestamps >= since.timestamp()).any()}
     return Snapshot(
         measured=tuple(sorted(measured.intersection(name for call in calls[:MOST_CALLS] for name in call))),
         window=seen.window,

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Sequence
+from datetime import datetime
 from typing import Literal
 
 from ..agents.event_text.words import prediction_words
@@ -10,8 +11,10 @@ from ..domain.findings import Defect, Evidence, Hypothesis, Prediction, Predicti
 from ..domain.record import IncidentRecord
 from ..domain.telemetry import Gap, MetricTrace
 from ..domain.texts import wording as text
-from ..domain.texts.diagnosis_texts import changed_subject, changed_values
+from ..domain.texts.diagnosis_texts import changed_subject, changed_values, unconfirmed_title
 from ..domain.texts.messages import some_of
+from ..domain.texts.missing_data import most_important_first
+from ..domain.texts.reader_zone import local, zone_name
 from ..domain.texts.titles import capitalised_title
 from ..domain.texts.wording import one_line
 from .sparklines import Sparkline, sparkline
@@ -19,6 +22,7 @@ from .sparklines import Sparkline, sparkline
 LARGEST_RATIO = 100
 """The largest ratio of probabilities that is stated. The weights of the evidence are too rough for larger ones."""
 _OUTCOMES = {"pending": "Not due yet", "hit": "Correct", "miss": "Incorrect", "unscored": "Not scored"}
+_NO_REASON = "reason not known"
 ALREADY_TRUE = "The metric had already crossed this threshold, so the prediction is not counted."
 
 
@@ -50,7 +54,7 @@ class DefectRow(Value):
 class HypothesisRow(Value):
     """One possible root cause. Its evidence describes its `defect` and the services that the defect affects.
 
-    Only the cause of the diagnosis has a `title`, which is shown instead of `service` and `fault`.
+    Only the cause of the diagnosis, or else its lead, has a `title`, which is shown instead of `service` and `fault`.
     """
 
     rank: int
@@ -113,14 +117,21 @@ def hypothesis_rows(record: IncidentRecord, traces: Sequence[MetricTrace] = ()) 
     elif rows and (place := diagnosis.place) and place.fault == "unknown":
         sure = {"probability": place.probability, "probability_text": text.share(place.probability)}
         rows[0] = rows[0].updated(sure)
-    return tuple(rows)
+    if rows and (lead := unconfirmed_title(diagnosis)):
+        rows[0] = rows[0].updated({"title": lead[0].upper() + lead[1:]})
+    return tuple(row.updated({"fault": "another reason"}) if _is_remainder(row, rows[0]) else row for row in rows)
+
+
+def _is_remainder(row: HypothesisRow, first: HypothesisRow) -> bool:
+    """Return whether a row stands for all other faults of the service whose fault the first row states."""
+    return row is not first and row.service == first.service and row.fault == _NO_REASON
 
 
 def _hypothesis(hypothesis: Hypothesis, leading: bool, traces: Sequence[MetricTrace]) -> HypothesisRow:
     return HypothesisRow(
         rank=hypothesis.rank,
         service=hypothesis.service,
-        fault="reason not known" if hypothesis.fault == "unknown" else text.words(hypothesis.fault),
+        fault=_NO_REASON if hypothesis.fault == "unknown" else text.words(hypothesis.fault),
         change=hypothesis.change or "",
         probability=hypothesis.probability,
         probability_text="" if hypothesis.fault == "unknown" else text.share(hypothesis.probability),
@@ -141,7 +152,8 @@ def _defect(defect: Defect) -> DefectRow:
     places = {"in the cluster": defect.cluster, "in the account": defect.account, "on the host": defect.host}
     place = "".join(f" {where} {name}" for where, name in places.items() if name)
     others = some_of([name for name in defect.affected if name != defect.service], 4)
-    about = f"{defect.object[:1].upper()}{defect.object[1:]}{place}, since {defect.since:%d %b %H:%M} UTC."
+    since = f"{local(defect.since):%d %b %H:%M} {zone_name(defect.since)}"
+    about = f"{defect.object[:1].upper()}{defect.object[1:]}{place}, since {since}."
     about += others and f" It affects {others}."
     return DefectRow(what=defect.what, about=about, fix=defect.fix, command=defect.command)
 
@@ -150,13 +162,18 @@ def _evidence(evidence: Evidence, traces: Sequence[MetricTrace]) -> EvidenceRow:
     return EvidenceRow(
         signal=text.signal_word(evidence.signal),
         what=evidence.what,
-        at=text.clock_time(evidence.when),
+        at=time_with_zone(evidence.when),
         weight=_odds(evidence.weight),
         strength="strong" if abs(evidence.weight) >= 2.5 else "moderate" if abs(evidence.weight) >= 1 else "weak",
         kind=evidence.provenance.kind,
         source=evidence.provenance.source,
         plot=sparkline(evidence, traces),
     )
+
+
+def time_with_zone(moment: datetime) -> str:
+    """Format a time in the reader's time zone, such as `14:03:22 UTC`."""
+    return f"{local(moment):%H:%M:%S} {zone_name(moment)}"
 
 
 def _odds(weight: float) -> str:
@@ -194,7 +211,7 @@ def _prediction(prediction: Prediction, outcome: PredictionOutcome | None) -> Pr
     state = outcome.outcome if outcome else "pending"
     row = PredictionRow(
         text=prediction_words(prediction),
-        by=text.clock_time(prediction.by),
+        by=time_with_zone(prediction.by),
         probability_text=text.share(prediction.probability),
         cost=f"would cost {text.usd(prediction.usd_per_minute)} per minute"
         if prediction.usd_per_minute is not None
@@ -209,13 +226,12 @@ def _prediction(prediction: Prediction, outcome: PredictionOutcome | None) -> Pr
 
 
 def gap_rows(record: IncidentRecord) -> tuple[GapRow, ...]:
-    """Return the telemetry that could not be read during the last diagnosis or any later stage, without duplicates."""
+    """Return the telemetry that could not be read during the last diagnosis or any later stage, failures first."""
     if record.newest_investigation.diagnosis:  # a source that an earlier investigation lacked may be connected by now
         record = record.newest_investigation
     gaps = list(record.diagnosis.shown_gaps) if record.diagnosis else []
     for event in record.of_kind("stage.finished"):
         found = event.payload.get("gaps")
         gaps.extend(Gap.model_validate(gap) for gap in (found if isinstance(found, list) else []))
-    return tuple(
-        GapRow(signal=text.signal_word(gap.signal), reason=gap.reason, remedy=gap.remedy) for gap in dict.fromkeys(gaps)
-    )
+    ordered = most_important_first(list(dict.fromkeys(gaps)))
+    return tuple(GapRow(signal=text.signal_word(gap.signal), reason=gap.reason, remedy=gap.remedy) for gap in ordered)

@@ -154,7 +154,8 @@ class OpsView(Value):
         missing: Why the requested incident was not found. It is empty if the incident exists.
         only_practice: Whether there has been no real incident yet.
         pinned: The IDs of the pinned items that the viewer may see.
-        unseen: A message that lists the kinds of telemetry that could not be read.
+        unseen: A message about the telemetry that could not be read.
+        without_changes: Why no change is listed, for when `changes` is empty.
     """
 
     needs_you: int = 0
@@ -232,6 +233,7 @@ class OpsView(Value):
     side_notes: tuple[DefectRow, ...] = ()
     hints: tuple[HintRow, ...] = ()
     changes: tuple[ChangeRow, ...] = ()
+    without_changes: str = ""
     quorum: QuorumView = QuorumView()
     plans: tuple[PlanRow, ...] = ()
     action: ActionView = ActionView()

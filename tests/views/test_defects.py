@@ -91,8 +91,8 @@ def test_the_first_screen_says_once_what_is_wrong_and_how_to_fix_it():
     assert page.answers.quotations == (SELECTOR.what[:-1],)
     assert (page.answers.needed, page.answers.command) == (SELECTOR.fix, SELECTOR.command)
     assert page.answers.affected.startswith("cart, storefront.")
-    assert page.hypotheses[0].evidence[0].what == "Kubernetes shows the defect in Service shop/cart."
-    assert page.unseen == "Not all data could be read: Kubernetes."
+    assert page.hypotheses[0].evidence[0].what == "See the finding that is quoted under Root cause."
+    assert page.unseen == "The role may not list ingresses."
     shown = page.model_dump_json()
     assert [shown.count(said) for said in ("has no endpoints", SELECTOR.fix, "payroll", "No metrics")] == [1, 1, 0, 0]
 

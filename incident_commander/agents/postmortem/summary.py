@@ -7,7 +7,7 @@ from ...domain.texts import wording as text
 from ...domain.texts.diagnosis_texts import finding_statement, has_finding
 from ...domain.texts.model_texts import agreement_text, checks_text, fixed_sentence
 from ...domain.texts.titles import diagnosis_title
-from ...domain.times import TO_DETECT, TO_RECOVER, IncidentTimes
+from ...domain.times import TO_DETECT, TO_RECOVER, IncidentTimes, NamedTime
 from ..alert_history import Firing, around_start, counted_names
 from ..event_text import is_closure
 from .cause import failing_place, missing_data_note, stated_cause
@@ -49,10 +49,16 @@ def impact_section(record: IncidentRecord, times: IncidentTimes, alerts: Sequenc
     return "\n".join(f"- {line}" for line in lines)
 
 
+def _start(times: IncidentTimes) -> NamedTime:
+    return next(each for each in times.moments() if each.label == "Started")
+
+
 def _summary_of_start(record: IncidentRecord, times: IncidentTimes, alerts: Sequence[Firing]) -> Iterator[str]:
-    start = next(each for each in times.moments() if each.label == "Started")
+    start = _start(times)
     delay = times.seconds(TO_DETECT) or 0
     detected = f"{text.duration(delay)} later" if delay >= 1 else "at once"
+    if times.first_sign_at:
+        yield f"The problem first showed in the telemetry at {time_of_day(times.first_sign_at, times)} UTC."
     yield f"At {time_of_day(start.at, times)} UTC, {start.meaning}. The incident was detected {detected}."
     earlier, since_start = around_start(record, alerts)
     if since_start:
@@ -97,7 +103,8 @@ def _summary_of_duration(record: IncidentRecord, times: IncidentTimes) -> Iterat
     end = record.latest("incident.status_changed")
     how = "closed" if end and is_closure(end) else "resolved"
     when = time_of_day(times.resolved_at, times)
-    yield f"The incident was {how} at {when}, {times.duration.text} after it started{reopened}."
+    start = _start(times).meaning if times.first_sign_at else "it started"
+    yield f"The incident was {how} at {when}, {times.duration.text} after {start}{reopened}."
 
 
 def _measured_impact(record: IncidentRecord) -> list[str]:

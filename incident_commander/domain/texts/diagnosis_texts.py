@@ -39,12 +39,20 @@ def finding_statement(diagnosis: Diagnosis) -> str:
     if cause := diagnosis.cause:
         return f"{text.one_line(title, _MAX_LINE_CHARACTERS)} ({text.share(cause.probability)} confidence)."
     if diagnosis.place:
-        title = lead_title(diagnosis) if has_finding(diagnosis) else ""
+        title = unconfirmed_title(diagnosis)
     if title in ("", NO_CAUSE_FOUND):
         return ""
     is_unlinked = title.startswith(UNCONFIRMED) and not diagnosis.has_path
     link = " It has no known link to the alert." if is_unlinked else ""
     return text.as_sentence(text.one_line(title, _MAX_LINE_CHARACTERS)) + link
+
+
+def unconfirmed_title(diagnosis: Diagnosis) -> str:
+    """Return the title of the first hypothesis if `finding_statement` presents it as a lead, or else ""."""
+    if diagnosis.place:
+        return lead_title(diagnosis) if has_finding(diagnosis) else ""
+    title = diagnosis_title(diagnosis)
+    return title if title.startswith(UNCONFIRMED) else ""
 
 
 def has_finding(diagnosis: Diagnosis) -> bool:
@@ -54,7 +62,20 @@ def has_finding(diagnosis: Diagnosis) -> bool:
 
 def quotation_lines(diagnosis: Diagnosis) -> tuple[str, ...]:
     """Return the quotations of a diagnosis, each as one printable line. They are not escaped."""
-    return tuple(text.one_line(each, _MAX_LINE_CHARACTERS) for each in diagnosis_quotations(diagnosis))
+    title = diagnosis_title(diagnosis)
+    quotations = (_without_title(each, title) for each in diagnosis_quotations(diagnosis))
+    return tuple(text.one_line(each, _MAX_LINE_CHARACTERS) for each in quotations)
+
+
+def _without_title(quotation: str, title: str) -> str:
+    """Drop an introduction that repeats the title. If it adds one name, such as that of an operation, keep the name."""
+    introduction, _, quoted = quotation.partition(": ")
+    words, title_words = introduction.split(), title.removeprefix(UNCONFIRMED).split()
+    added = [word for word in words if word not in title_words]
+    is_repetition = [word for word in words if word not in added] == title_words
+    if not quoted or not is_repetition or len(added) > 1 or any(word.islower() for word in added):
+        return quotation
+    return ": ".join((*added, quoted))
 
 
 def evidence_statement(diagnosis: Diagnosis) -> str:

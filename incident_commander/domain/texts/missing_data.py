@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from ..findings import Diagnosis
 from ..telemetry import Gap, Signal
 from .stored_reasons import lacks_source
-from .wording import full_stop, listed, one_line, paragraph, signal_word
+from .wording import as_sentence, full_stop, listed, one_line, paragraph, signal_word
 
 UNKNOWN_FILE_NAME = "it is not a known file name"
 """Why a stray file in a case folder was not read. Such a file matters less than any telemetry that is missing."""
@@ -35,13 +35,27 @@ def missing_data(diagnosis: Diagnosis | None) -> str:
     if diagnosis is None or diagnosis.cause is not None:
         return ""
     failed, unconnected = failed_and_unconnected(diagnosis.shown_gaps)
-    return paragraph(_failures(failed), _not_connected(unconnected))
+    failures = _failures(failed)
+    return paragraph(failures and f"Missing data: {failures}", _not_connected(unconnected))
+
+
+def gaps_text(gaps: Sequence[Gap]) -> str:
+    """Return the same as `missing_data` for gaps of any kind, to be shown under the heading "Missing data"."""
+    ordered = most_important_first(gaps)
+    failures = _failures([gap for gap in ordered if not lacks_source(gap)])
+    return paragraph(as_sentence(failures), _not_connected([gap for gap in ordered if lacks_source(gap)]))
 
 
 def failed_and_unconnected(gaps: Sequence[Gap]) -> tuple[list[Gap], list[Gap]]:
     """Split the gaps that can hide a cause into failures and missing sources, each with the most important first."""
-    ordered = [gap for signal in _SIGNALS_BY_IMPORTANCE for gap in gaps if gap.signal == signal]
+    ordered = [gap for gap in most_important_first(gaps) if gap.signal in _SIGNALS_BY_IMPORTANCE]
     return [gap for gap in ordered if not lacks_source(gap)], [gap for gap in ordered if lacks_source(gap)]
+
+
+def most_important_first(gaps: Sequence[Gap]) -> list[Gap]:
+    """Sort gaps so that failures to read a source come before the sources that are not connected."""
+    ranks = {signal: rank for rank, signal in enumerate(_SIGNALS_BY_IMPORTANCE)}
+    return sorted(gaps, key=lambda gap: (lacks_source(gap), ranks.get(gap.signal, len(ranks))))
 
 
 def _failures(gaps: list[Gap]) -> str:
@@ -54,7 +68,7 @@ def _failures(gaps: list[Gap]) -> str:
     if not reasons:
         return ""
     more = f" (and {len(reasons) - _MAX_FAILURES} more)" if len(reasons) > _MAX_FAILURES else ""
-    return full_stop(f"Missing data: {'; '.join(reasons[:_MAX_FAILURES])}{more}")
+    return full_stop(f"{'; '.join(reasons[:_MAX_FAILURES])}{more}")
 
 
 def _not_connected(gaps: list[Gap]) -> str:

@@ -84,7 +84,7 @@ def prediction(row: PredictionRow, *notes: rx.Component) -> rx.Component:
         line(
             [chip(row.state_text, row.state, "status"), rx.el.span(row.text)],
             rx.el.p(
-                rx.el.span("by ", row.by, " UTC"),
+                rx.el.span("by ", row.by),
                 rx.el.span("probability ", row.probability_text),
                 rx.cond(row.cost != "", rx.el.span(row.cost)),
                 class_name="row-meta",

@@ -116,7 +116,7 @@ def _side_note(row: DefectRow) -> rx.Component:
 def _evidence(row: EvidenceRow) -> rx.Component:
     about = rx.el.p(
         rx.el.span(row.signal),
-        rx.el.time(row.at, " UTC"),
+        rx.el.time(row.at),
         rx.el.span(row.strength, " evidence"),
         rx.el.span(row.weight),
         class_name="row-meta",
@@ -157,12 +157,7 @@ def changes() -> rx.Component:
     """Render the deployments and other changes that the diagnosis took into account."""
     return panel(
         "Changes",
-        first_rows(
-            LiveState.changes,
-            _change,
-            2,
-            empty("No deploys or other changes were found around the start of this incident."),
-        ),
+        first_rows(LiveState.changes, _change, 2, empty(LiveState.without_changes)),
         name="changes",
     )
 
@@ -208,7 +203,7 @@ def timeline() -> rx.Component:
         rx.cond(
             IS_STORED,
             muted(
-                "These are the newest events, with times in UTC. ",
+                "These are the newest events. ",
                 server_link("Open all as JSON", f"/api/incidents/{LiveState.head.id}/timeline"),
             ),
         ),

@@ -27,7 +27,7 @@ from .suggestions import suggestions
 def now() -> rx.Component:
     """Render the first screen of an incident. Panels without data are left out."""
     latest = panel(
-        "Latest (UTC)",
+        "Latest",
         rows(by_row(LiveState.timeline), event, ordered=True, class_name="timeline"),
         name="latest",
         aside=add_note(),
@@ -132,7 +132,7 @@ def _plots() -> rx.Component:
             rx.cond(plots[1:], expandable("More plots", rx.el.div(rx.foreach(plots[1:], plot), class_name="plots"))),
             rx.el.p(
                 provenance(about.source_kind, about.source),
-                "The plots end at the last check. Times are in UTC.",
+                "The plots end at the last check.",
                 class_name="row-meta",
             ),
             id="plots",
@@ -162,7 +162,7 @@ def _why() -> rx.Component:
         "Key evidence",
         rx.el.dl(
             rx.foreach(by_row(LiveState.hypotheses), _reasons),
-            fact("Missing data", LiveState.unseen),
+            rx.cond(LiveState.unseen != "", fact("Missing data", LiveState.unseen)),
             rx.cond(LiveState.predictions, predicted),
             class_name="facts stacked",
         ),
@@ -185,4 +185,4 @@ def _evidence(row: EvidenceRow) -> rx.Component:
 
 
 def _prediction(row: PredictionRow) -> rx.Component:
-    return rx.el.li(row.text, " by ", row.by, " UTC (", row.probability_text, ")")
+    return rx.el.li(row.text, " by ", row.by, " (", row.probability_text, ")")

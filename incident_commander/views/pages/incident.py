@@ -10,9 +10,10 @@ from ...domain.incident import SILENCE_AFTER_CLOSE, SILENCE_AFTER_RESOLVE
 from ...domain.plan import Action, ActionName
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import evidence_statement
+from ...domain.texts.missing_data import gaps_text, missing_data
+from ...domain.texts.stored_reasons import lacks_source
 from ...response.people.orders import runs_on_hosts
-from ..alerts import AlertsView, alert_rows, firing_count, rule_rows
+from ..alerts import AlertsView, alert_rows, day_and_time, firing_count, rule_rows
 from ..decision import action_view, check_rows, plan_rows, quorum_view, update_rows
 from ..findings import (
     DefectRow,
@@ -24,6 +25,7 @@ from ..findings import (
     hypothesis_rows,
     prediction_rows,
     side_note_rows,
+    time_with_zone,
 )
 from ..incident import stage_rows
 from ..learning import label_view
@@ -42,6 +44,7 @@ from .topology import topology_view
 
 _LATEST, _CHANGED = 5, 3
 """The number of events and changed metrics that the Now tab shows. Other tabs show all of them."""
+_SEE_QUOTATION = "See the finding that is quoted under Root cause."
 
 
 def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFTER_CLOSE) -> OpsView:
@@ -59,7 +62,7 @@ def top_view(data: IncidentData, now: datetime, silence: timedelta = SILENCE_AFT
         service=next(iter(data.services), ""),
         verdict="located" if _is_located(data.record) else incident.verdict or "",
         public=incident.public,
-        snoozed=f"{until:%d %b %H:%M} UTC" if until and until > now and data.group == "quiet" else "",
+        snoozed=day_and_time(until) if until and until > now and data.group == "quiet" else "",
         source_kind=source.kind if source else "",
         source=source.source if source else "",
         ended=incident.ended_at is not None,
@@ -80,7 +83,6 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             lead = [row for row in hypothesis_rows(record)[:1] if row.leading or _is_located(record)]
             firing, rules = rule_rows(data.alerts, data.counts)
             defect = found.defect if found else None
-            said = evidence_statement(found) if found else None  # the answers have it, so nothing repeats it
             return OpsView(
                 answers=answers_view(data),
                 label=label_view(record),
@@ -88,7 +90,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
                 firing=firing,
                 rules=rules,
                 plots=incident_plots(record, data.snapshot),
-                topology=topology_view(record, data.snapshot.calls),
+                topology=topology_view(record, data.snapshot.calls, data.snapshot.measured),
                 hypotheses=tuple(
                     row.updated(
                         {"evidence": _varied(row.evidence, defect), "against": row.against[:2], "defect": DefectRow()}
@@ -98,7 +100,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
                 predictions=() if record.incident.ended_at else _still_ahead(data)[:2],
                 also_changed=changed_rows(record)[:_CHANGED],
                 unseen=_unseen(record),
-                timeline=tuple(row.updated({"detail": ""}) if row.detail == said else row for row in _latest(record)),
+                timeline=_latest(record),
             )
         case "evidence":
             alerts, total = alert_rows(record.groupings, data.alerts), sum(data.counts.values())
@@ -114,12 +116,13 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
                 predictions=prediction_rows(record),
                 gaps=gap_rows(record),
                 hints=tuple(HintRow(**hint.model_dump(), text=hint.text) for hint in record.hints),
+                without_changes=_without_changes(data),
                 changes=tuple(
                     ChangeRow(
                         reference=each.reference,
                         title=f"Change to {each.service or 'an unknown service'} ({each.kind})",
                         summary=each.summary[:300],
-                        at=f"{text.clock_time(each.at)} UTC",
+                        at=time_with_zone(each.at),
                     )
                     for each in data.snapshot.changes
                 ),
@@ -163,9 +166,25 @@ def _possible_causes(data: IncidentData) -> tuple[HypothesisRow, ...]:
 
 
 def _unseen(record: IncidentRecord) -> str:
-    gaps = record.diagnosis.shown_gaps if record.diagnosis else ()
-    signals = tuple(dict.fromkeys(text.signal_word(gap.signal) for gap in gaps))
-    return f"Not all data could be read: {text.listed(signals)}." if signals else "No data is missing."
+    """Return the missing data for the Key evidence panel, unless the summary of the Now tab already states it."""
+    if missing_data(record.diagnosis):
+        return ""
+    return gaps_text(record.diagnosis.shown_gaps if record.diagnosis else ()) or "No data is missing."
+
+
+def _without_changes(data: IncidentData) -> str:
+    """Return the text for an empty list of changes. It says that none were found only if all could be read."""
+    found = data.record.diagnosis
+    if found is None:
+        return "Changes are listed here after the diagnosis."
+    gaps = [gap for gap in found.shown_gaps if gap.signal == "changes"]
+    if not all(map(lacks_source, gaps)):
+        return "Not all deployments and other changes could be read, so it is not known whether anything changed."
+    if gaps:
+        return "No source has reported deployments or other changes, so it is not known whether anything changed."
+    if data.snapshot.all_changes:
+        return "No deployments or other changes were found around the start of this incident."
+    return "No deployments or other changes are stored for this incident."
 
 
 def _still_ahead(data: IncidentData) -> tuple[PredictionRow, ...]:
@@ -180,22 +199,14 @@ def _still_ahead(data: IncidentData) -> tuple[PredictionRow, ...]:
 def _varied(evidence: tuple[EvidenceRow, ...], defect: Defect | None) -> tuple[EvidenceRow, ...]:
     """Return the strongest piece of evidence from each kind of telemetry.
 
-    Evidence that only repeats the description of the defect is replaced by a short reference to the defect.
+    Evidence that only repeats the description of the defect is replaced by a reference to that description.
     """
     strongest = {row.signal: row for row in reversed(evidence)}
     return tuple(
-        row.updated({"what": _shown_by(defect)}) if defect and row.what == defect.what else row
+        row.updated({"what": _SEE_QUOTATION}) if defect and row.what == defect.what else row
         for row in evidence
         if row is strongest[row.signal]
     )
-
-
-def _shown_by(defect: Defect) -> str:
-    if defect.host:
-        return f"The probe on {defect.host} shows the defect."
-    if defect.account:
-        return f"AWS shows the defect in the {defect.object}."
-    return f"Kubernetes shows the defect in {defect.object}."
 
 
 def _latest(record: IncidentRecord) -> tuple[TimelineRow, ...]:
@@ -203,5 +214,6 @@ def _latest(record: IncidentRecord) -> tuple[TimelineRow, ...]:
     found: dict[str, TimelineRow] = {}
     for row in timeline_rows(record):
         if row.tone not in ("quiet", "plain") and row.kind not in ("round.opened", "quorum.failed"):
-            found.setdefault(row.title + row.detail, row)
+            detail = "" if row.kind == "diagnosis.made" else row.detail  # the summary already has it
+            found.setdefault(row.title + detail, row.updated({"detail": detail}))
     return tuple(found.values())[:_LATEST]

@@ -13,6 +13,7 @@ from ...domain.texts.diagnosis_texts import has_finding, quotation_lines
 from ...domain.texts.messages import some_of
 from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import opinion_notes, opinion_title, opinion_with_agreement
+from ...domain.texts.reader_zone import local, zone_name
 from ...domain.texts.stored_reasons import current_wording
 from ...domain.texts.titles import capitalised_title
 from ...domain.texts.wording import one_line
@@ -199,12 +200,17 @@ def _why_no_fix(record: IncidentRecord, standing: ModelInvestigation, conclusion
 
 
 def _began(record: IncidentRecord) -> str:
-    started = next(each for each in incident_times(record).moments() if each.label == "Started")
+    moments = {each.label: each for each in incident_times(record).moments()}
+    started, first_sign = moments["Started"], moments.get("First sign")
     basis = "" if started.at == record.incident.began_at else f", when {started.meaning}"
     if record.incident.clock == "simulated":
         return f"{started.at:%H:%M} simulated time{basis}"
-    again = f". It came back on {day_and_time(record.began_at)}." if record.began_at > record.incident.began_at else ""
-    return f"{day_and_time(started.at)}{basis}{again}"
+    again = f". It came back on {day_and_time(record.began_at)}" if record.began_at > record.incident.began_at else ""
+    if first_sign is None:
+        return f"{day_and_time(started.at)}{basis}{again}{again and '.'}"
+    is_same_day = local(first_sign.at).date() == local(started.at).date()
+    when = f"at {local(started.at):%H:%M} {zone_name(started.at)}" if is_same_day else f"on {day_and_time(started.at)}"
+    return f"{day_and_time(first_sign.at)}, when {first_sign.meaning}. {text.sentence(started.meaning)} {when}{again}."
 
 
 def _affected(data: IncidentData) -> str:

@@ -8,6 +8,7 @@ import numpy as np
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Change, MetricTrace, Snapshot
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local, zone_name
 from ..charts import ChartView, Curve, Series, Tone, draw, time_ticks
 
 _BEFORE_SECONDS = 1200
@@ -16,10 +17,14 @@ _FEWEST = 5
 
 
 def incident_plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
-    """Return a chart of the alert's metric with its threshold, followed by charts of the other stored metrics."""
+    """Return the charts of an incident, beginning with the alert's metric and its threshold.
+
+    Without that metric, the first chart is about the faulty service or an alerting one. If there is no such chart, the
+    result is empty, because a reader takes the first chart for the problem.
+    """
     alert = snapshot.alert
     if alert is None:
-        return plots(record, snapshot)
+        return plots(record, snapshot.updated({"traces": _related_first(record, snapshot.traces)}))
     trace = alert.trace
     others = tuple(each for each in snapshot.traces if (each.service, each.metric) != (trace.service, trace.metric))
     first = _plot("plot-alert", trace, record, snapshot.changes, alert.threshold)
@@ -32,6 +37,14 @@ def plots(record: IncidentRecord, snapshot: Snapshot) -> tuple[ChartView, ...]:
     """Return a chart for each stored metric, most informative first."""
     traces = [trace for trace in snapshot.traces if any(value is not None for value in trace.values)]
     return tuple(_plot(f"plot-{number}", trace, record, snapshot.changes) for number, trace in enumerate(traces))
+
+
+def _related_first(record: IncidentRecord, traces: tuple[MetricTrace, ...]) -> tuple[MetricTrace, ...]:
+    """Put the metrics of the faulty and the alerting services first. Return none if there are only other metrics."""
+    faulty = (record.diagnosis.cause or record.diagnosis.place) if record.diagnosis else None
+    services = {*record.incident.services, *([faulty.service] if faulty else [])}
+    related = [each for each in traces if each.service in services and any(value is not None for value in each.values)]
+    return (*related, *(each for each in traces if each.service not in services)) if related else ()
 
 
 def _plot(
@@ -72,10 +85,10 @@ def _plot(
         usual=(float(np.quantile(before, 0.05)), float(np.quantile(before, 0.95))) if len(before) >= _FEWEST else None,
     )
     seconds = max(1, len(trace.values) - 1) * trace.interval_seconds
-    clocks = [f"{trace.start + timedelta(seconds=at):%H:%M}" for at in time_ticks(seconds)]
+    clocks = [f"{local(trace.start + timedelta(seconds=at)):%H:%M}" for at in time_ticks(seconds)]
     return chart.updated(
         {
-            "axis": "UTC",
+            "axis": zone_name(trace.start),
             # A plot's legend lists its bands, so the threshold is added as a band without an area.
             "bands": (*chart.bands, *(Curve(name=each.name, tone="limit", path="", area="") for each in limits)),
             "curves": tuple(curve.updated({"area": ""}) for curve in chart.curves),

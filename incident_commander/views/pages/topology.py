@@ -5,6 +5,7 @@ from typing import Literal
 
 from ...domain.base import Value
 from ...domain.record import IncidentRecord
+from ...domain.texts.diagnosis_texts import unconfirmed_title
 from ...domain.texts.titles import diagnosis_title
 
 MOST_NODES, MOST_COLUMNS = 10, 5
@@ -45,26 +46,47 @@ class TopologyView(Value):
     hidden: int = 0
 
 
-def topology_view(record: IncidentRecord, calls: Sequence[Call]) -> TopologyView:
+def topology_view(record: IncidentRecord, calls: Sequence[Call], measured: Container[str] = ()) -> TopologyView:
     """Return the graph of the service at fault and the affected services.
 
     If there is room, the graph also includes the direct neighbours of the service at fault. If that service is unknown,
-    the neighbours of the first affected service are used.
+    the neighbours of the suspected service and of the first affected one are used.
+
+    Args:
+        measured: The services whose metrics were read. Only these can be shown as unaffected.
     """
     found = record.diagnosis
     cause = (found.cause or found.place) if found else None
     affected: list[str] = [cause.service] if cause else []
     affected = list(dict.fromkeys((*affected, *record.incident.services, *(found.affected if found else ()))))
-    near = [name for call in calls if affected and affected[0] in call for name in call]
+    lead = unconfirmed_title(found) if found and not cause else ""
+    suspects = [found.hypotheses[0].service] if found and lead else []
+    near = [name for centre in (*suspects, *affected[:1]) for call in calls if centre in call for name in call]
     names = list(dict.fromkeys((*affected, *near)))[:MOST_NODES]
     drawn = [call for call in calls if {*call} <= {*names}]
     if not drawn:
         return TopologyView()
-    roles: Roles = {n: ("affected", "affected") if n in affected else ("near", "no effect seen") for n in names}
+    roles: Roles = {
+        name: ("affected", "affected") if name in affected else ("near", _neighbour_note(name, record, measured))
+        for name in names
+    }
     if found and cause:
         # The note is shown below the service's name, which the title need not repeat.
         roles[cause.service] = "cause", diagnosis_title(found).removeprefix(f"{cause.service} ")
+    roles |= {name: ("affected", lead) for name in suspects if name in roles}
     return laid_out(roles, drawn).updated({"hidden": max(0, len(affected) - MOST_NODES)})
+
+
+def _neighbour_note(service: str, record: IncidentRecord, measured: Container[str]) -> str:
+    """Say what is known about a service that has no alert and is not known to be affected."""
+    found = record.diagnosis
+    if any(each.service == service for each in record.anomalies):
+        return "abnormal metrics"
+    if found and not found.cause and any(each.service == service for each in found.hypotheses):
+        return "possible cause"
+    if found is None or service not in measured:
+        return "not measured"
+    return "not fully measured" if any(gap.signal == "metrics" for gap in found.gaps) else "no effect seen"
 
 
 def laid_out(roles: Roles, calls: Sequence[Call], assumed: Container[Call] = ()) -> TopologyView:

@@ -127,7 +127,7 @@ def _predictions(record: IncidentRecord) -> Iterator[ClaimRow]:
         yield ClaimRow(
             id=f"prediction.{place}",
             text=row.text,
-            detail=", ".join(part for part in (f"by {row.by} UTC", interval_text(prediction)) if part),
+            detail=", ".join(part for part in (f"by {row.by}", interval_text(prediction)) if part),
             figure=row.probability_text,
             figure_name="probability",
             share=prediction.probability,

@@ -116,6 +116,7 @@ def test_an_unknown_error_of_an_aws_service_is_quoted():
     [defect] = causes(logs=repeated(IN_PYTHON, 40))
     assert defect.title == "AWS answers the requests of portal with SendingPausedException"
     assert '"Sending paused for this account"' in defect.what
+    assert defect.command == ""
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 
 from ....domain.account import Resource
 from ....domain.base import ServiceName
@@ -50,7 +51,7 @@ def _defect(service: ServiceName, error: LoggedError, service_error: ServiceErro
         "requests": f"{service_error.operation} requests".strip(),
         "report": quotation(service_error.message),
     }
-    return defect_of(
+    defect = defect_of(
         _REFUSED.updated({"fault": fault}),
         resources[0],
         service,
@@ -60,6 +61,8 @@ def _defect(service: ServiceName, error: LoggedError, service_error: ServiceErro
         values=values,
         reason=f"{service} has logged this {error.count:,} times",
     )
+    # The resource only sent the request, so a command that describes it would show nothing about the error.
+    return replace(defect, command="")
 
 
 def _gives_reason(error: ServiceError) -> bool:
