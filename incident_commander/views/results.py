@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 from datetime import datetime, timedelta
-from typing import Literal
+from typing import Annotated, Literal
 
 from ..business.periods import NAMED_KINDS
 from ..business.results import ErrorBudget, Trend
@@ -11,7 +11,7 @@ from ..domain.base import Value
 from ..domain.provenance import Figure
 from ..domain.texts import wording as text
 from .board import FigureRow, figure_row
-from .local_times import Verbatim
+from .local_times import VERBATIM, Verbatim
 from .trend_plots import BarPlot
 
 MEASURING = "Being measured"
@@ -96,7 +96,7 @@ class ExecutiveView(Value):
 
     markdown: Verbatim = ""
     html: Verbatim = ""
-    plots: tuple[BarPlot, ...] = ()
+    plots: Annotated[tuple[BarPlot, ...], VERBATIM] = ()
     html_below: Verbatim = ""
     query: str = ""
     revision: int = 0

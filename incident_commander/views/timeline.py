@@ -58,7 +58,7 @@ class TimelineRow(Value):
     detail: Verbatim = ""
     tone: Tone = "plain"
     item: str = Field(default="", exclude_if=lambda item: not item)
-    quotation: str = Field(default="", exclude_if=lambda quotation: not quotation)
+    quotation: Verbatim = Field(default="", exclude_if=lambda quotation: not quotation)
 
 
 def timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:

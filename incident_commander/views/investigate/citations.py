@@ -12,6 +12,7 @@ from ...domain.model_investigation import Citation, ModelInvestigation
 from ...domain.record import IncidentRecord
 from ...domain.telemetry_summary import EventItem, FactItem, Item, LogItem, MetricItem, TelemetrySummary
 from ...domain.texts import wording as text
+from ..local_times import Verbatim
 from ..model.steps import data_blocks, source_in_words
 from ..model.suggestions import citations_of, key_of
 
@@ -34,7 +35,7 @@ class OpenedCitation(Value):
     """
 
     is_unknown: bool = False
-    line: str = ""
+    line: Verbatim = ""
     source: str = ""
     item: str = ""
     service: str = ""

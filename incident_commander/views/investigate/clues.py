@@ -3,6 +3,7 @@
 from ...domain.base import Value
 from ...domain.telemetry_summary import Item, LogItem, MetricItem, TelemetrySummary
 from ...domain.texts import wording as text
+from ..local_times import Verbatim
 from .axis import Axis
 from .filtering import best_line
 from .rows import EVENT_NAMES
@@ -24,7 +25,7 @@ class ClueRow(Value):
 
     id: str
     text: str
-    quote: str
+    quote: Verbatim
     began: str
     href: str
 

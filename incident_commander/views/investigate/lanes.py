@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from ...domain.base import Value
 from ...domain.telemetry_summary import Item, TelemetrySummary
 from ...domain.texts import wording as text
+from ..local_times import Verbatim
 from .axis import Axis
 from .filtering import is_in_range, log_matches, metric_matches
 from .overview import why_unread
@@ -25,7 +26,7 @@ class Marker(Value):
     """An event on the time axis, `at` percent from the left."""
 
     at: float
-    text: str
+    text: Verbatim
     href: str
 
 

@@ -1,8 +1,9 @@
 """Turns the items of a summary into the rows of the Investigate tab."""
 
-from ...domain.base import Value
+from ...domain.base import Value, utc_now
 from ...domain.telemetry_summary import EventItem, EventKind, FactItem, Item, LogItem, MetricItem
 from ...domain.texts import wording as text
+from ..local_times import Verbatim, local_text
 from .axis import Axis
 from .filtering import best_line, compared, lines_in_range
 from .plots import Plot, bar_plot, line_plot
@@ -27,7 +28,7 @@ class LineRow(Value):
     """A real log line and its time."""
 
     at: str
-    text: str
+    text: Verbatim
 
 
 class ItemRow(Value):
@@ -51,14 +52,14 @@ class ItemRow(Value):
     tone: str = "normal"
     service: str = ""
     badge: str = ""
-    title: str = ""
+    title: Verbatim = ""
     figures: str = ""
     began: str = ""
     at: float = -1
     plot: Plot = Plot()
-    quote: str = ""
+    quote: Verbatim = ""
     notes: tuple[str, ...] = ()
-    template: str = ""
+    template: Verbatim = ""
     lines: tuple[LineRow, ...] = ()
     href: str = ""
     service_href: str = ""
@@ -165,4 +166,5 @@ def _event_row(row: ItemRow, item: EventItem) -> ItemRow:
 
 
 def _fact_row(row: ItemRow, item: FactItem) -> ItemRow:
-    return row.updated({"tone": "changed", "badge": ORIGIN_NAMES[item.origin], "title": item.text})
+    title = local_text(item.text, item.began or utc_now())
+    return row.updated({"tone": "changed", "badge": ORIGIN_NAMES[item.origin], "title": title})

@@ -4,6 +4,7 @@ from ...domain.base import Value
 from ...domain.telemetry_summary import TelemetrySummary
 from ...domain.texts import wording as text
 from ...paging.incident_text import next_step
+from ..local_times import Verbatim
 from ..pages.address import Address
 from ..pages.incident_data import IncidentData
 from .axis import Axis, AxisView
@@ -30,7 +31,7 @@ class Precedence(Value):
 class Filter(Value):
     """A filter that is applied, and the address that removes it."""
 
-    label: str
+    label: Verbatim
     href: str
 
 

@@ -15,6 +15,7 @@ from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.texts.model_texts import conclusion_text, suggested_phrase
 from ..decision import side_effect
+from ..local_times import Verbatim
 from .progress import doing, investigations_at, start_time
 from .steps import source_in_words
 
@@ -22,7 +23,7 @@ from .steps import source_in_words
 class CitedLine(Value):
     """A line that a model quoted, and the line's source. `key` identifies it in an address."""
 
-    line: str
+    line: Verbatim
     source: str
     key: str
 
@@ -39,9 +40,9 @@ class Offer(Value):
     text: str
     action: str
     target: str
-    arguments: str
+    arguments: Verbatim
     effect: str
-    reason: str
+    reason: Verbatim
 
 
 class SuggestionRow(Value):

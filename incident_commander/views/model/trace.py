@@ -9,6 +9,7 @@ from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.usage import Usage
+from ..local_times import Verbatim
 from ..usage_text import cost_text, tokens_text
 from .progress import doing, investigations_at, start_time
 from .steps import is_tool_call, step_lines
@@ -40,7 +41,7 @@ class StepRow(Value):
     title: str
     notes: tuple[str, ...] = ()
     cited: tuple[CitedLine, ...] = ()
-    data: str = ""
+    data: Verbatim = ""
     opens: str = ""
 
 

@@ -18,8 +18,8 @@ _BEGINS_LINE = re.compile(rf"^(?P<before>\| |- |> \*\*.*?\*\*, ){_TIME_OF_DAY}(?
 _IN_SUMMARY = re.compile(
     rf"(?P<before>\bAt |had begun earlier, at |The incident was (?:closed|resolved) at ){_TIME_OF_DAY}(?: UTC)?(?=[,.])"
 )
-_WRITTEN_BY_PEOPLE = ("# ", "> ", "- [")
-"""The beginnings of the title, the notes and the action items."""
+_VERBATIM_LINES = ("# ", "> ", "- [", "    ")
+"""The beginnings of the title, the notes, the action items and the pinned log lines."""
 
 
 def postmortem_in_reader_zone(markdown: str, record: IncidentRecord) -> str:
@@ -31,7 +31,7 @@ def postmortem_in_reader_zone(markdown: str, record: IncidentRecord) -> str:
 
     def converted(line: str) -> str:
         line = _BEGINS_LINE.sub(lambda found: _local_time_of_day(found, start, names_zone=False), line)
-        if line.startswith(_WRITTEN_BY_PEOPLE):
+        if line.startswith(_VERBATIM_LINES):
             return line
         line = _IN_SUMMARY.sub(lambda found: _local_time_of_day(found, start, names_zone=True), line)
         return local_text(line, start, written)
