@@ -79,6 +79,7 @@ def app_of(
             "/demo.css",
             "/practice.css",
             "/transparency.css",
+            "/transparency-picture.css",
             "/postmortem.css",
         ],
         html_lang="en",

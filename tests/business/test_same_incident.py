@@ -20,7 +20,7 @@ from incident_commander.ui.demo.view import demo_view
 from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.reading import Pages
 from incident_commander.views.recording.analytics import analytics_view
-from incident_commander.views.recording.summary import head_view
+from incident_commander.views.recording.picture.view import picture_view
 
 from ..access.team import team_in
 from ..response.serving import commander, ended, first, handed_over, post
@@ -162,7 +162,7 @@ async def test_a_practice_incident(tmp_path) -> None:
             "demo's headline": found(f"in ({DURATION}) instead", demo.result),
             "demo's table": table.mttr.text,
             "demo's story": next(each.time for each in demo.ours if each.text.startswith("Resolved")),
-            "transparency's summary": found(f"Time to resolve: ({DURATION})", str(head_view("a", recording).outcome)),
+            "transparency's picture": found(f"Time to resolve: ({DURATION})", str(picture_view(recording).result)),
             "transparency's figures": transparency["Time to resolve"],
         },
     )

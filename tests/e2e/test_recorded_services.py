@@ -47,18 +47,16 @@ def test_shipped_recordings_are_local_or_say_who_really_answered(server: Server,
             expect(page.locator("#requests [data-by=Nova]")).to_have_count(3)
             expect(page.locator("body")).not_to_contain_text(SCRIPTED)
             if has_answers(file.stem):
-                expect(page.locator("#label")).to_contain_text("recorded from an OpenAI-compatible endpoint")
+                expect(page.locator("#investigated-by")).to_contain_text("through an OpenAI-compatible endpoint")
                 expect(page.locator("#model-trace")).to_contain_text("The model reached a conclusion.")
             page.locator("#calls summary").click()
             expect(page.locator("#calls").get_by_text("stand-in, not AWS")).to_have_count(1)
             expect(page.locator("#calls li").first).to_be_visible()
-            badges = page.locator("[data-service] .provenance, .tab .provenance")
+            badges = page.locator(".tab .provenance")
             others = badges.filter(has_not_text="stand-in, not AWS")
             expect(others.filter(has_not_text="OpenAI-compatible endpoint")).to_have_count(0)
         else:
             expect(page.locator(".tab[data-tab=services]")).to_contain_text("No AI service was used in this run")
-            expect(page.locator("#label")).to_contain_text("No language model was used")
-            expect(page.locator("[data-service]")).to_have_count(0)
     assert viewer.errors == []
 
 
@@ -72,9 +70,7 @@ def test_every_badge_says_loopback_and_no_call_shows_a_scripted_answer(
     page = viewer.open(f"/transparency?recording={NAME}&tab=services", width=width)
     calls = page.locator("#calls li")
     expect(calls).to_have_count(len(ai_answers.usage))
-    badges = page.locator("#made [data-service]")
-    expect(badges).to_have_count(len({each.service for each in ai_answers.usage if each.service}))
-    sources = page.locator("[data-service] .provenance-source, .tab .provenance-source").all_text_contents()
+    sources = page.locator(".tab .provenance-source").all_text_contents()
     assert set(sources) == {"loopback"}
     for usage in ai_answers.usage:
         expect(page.locator("#calls")).not_to_contain_text(usage.request_id.split(" ")[0])
@@ -85,6 +81,10 @@ def test_every_badge_says_loopback_and_no_call_shows_a_scripted_answer(
     expect(page.locator("body")).not_to_contain_text(ai_answers.draft.text)
     expect(page.locator(".card-services")).to_contain_text("with no real answers")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
+    page.locator(".tabs").get_by_role("link", name="Reasoning").click()
+    asked = {each.service for each in ai_answers.usage if each.service}
+    expect(page.locator("#made [data-service]").filter(has_text="stand-in, not AWS")).to_have_count(len(asked))
+    expect(page.locator("#contributions [data-state=recorded]")).to_have_count(0)
     assert viewer.errors == []
 
 

@@ -35,18 +35,39 @@ def opened(viewer: Viewer, tab: str, *, width: int = 1440, dark: bool = False) -
     return page
 
 
-def test_every_recording_is_listed_and_one_is_shown_with_its_label(viewer: Viewer) -> None:
+def test_the_first_screen_shows_the_picture_the_model_and_the_aws_services(viewer: Viewer) -> None:
     page = viewer.open("/transparency")
     expect(page.locator(".recordings li:not([data-incident])")).to_have_count(len(FILES))
-    label = page.locator("#label")
-    expect(label).to_contain_text("simulated practice company")
-    expect(label).to_contain_text("No language model was used")
-    expect(label).to_contain_text(re.compile(r"recorded.*Case \d+"))
-    expect(page.locator(".findings h2")).to_have_text(["Root cause", "Decision", "Outcome"])
-    expect(page.locator(".findings")).to_contain_text("times more likely")
-    expect(page.locator("#made .facts")).to_be_hidden()
-    page.get_by_text("How this recording was made").click()
+    expect(page.locator("#label")).to_contain_text("simulated incident")
+    expect(page.locator(".step-head h2")).to_have_text(
+        ["Alert", "Evidence", "Possible causes", "Vote", "Fix and result"]
+    )
+    expect(page.locator("[data-node=model]")).to_contain_text("not Bedrock")
+    expect(page.locator("[data-contributor=Claude]")).to_contain_text("Emulated")
+    for part in ("#picture", "#contributions"):
+        expect(page.locator(part)).to_be_in_viewport(ratio=1)
+    contradicting = page.locator(".diagram-lines [data-kind=contradicts]").first
+    expect(contradicting).to_be_visible()
+    page.get_by_text("About this recording").click()
     expect(page.locator("#made .facts")).to_contain_text(re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC.*numpy"))
+    page.set_viewport_size({"width": 390, "height": 844})
+    expect(contradicting).to_be_hidden()
+    expect(page.get_by_text("Contradicts B")).to_be_visible()
+    assert viewer.errors == []
+
+
+def test_a_node_leads_to_its_details_and_takes_the_keyboard_there(viewer: Viewer) -> None:
+    page = viewer.open("/transparency")
+    details = {
+        "[data-node=cause-1] a": ("[data-claim='hypothesis.1']", "Total weight"),
+        "[data-node=vote] a": ("#ballots", "5 of 5"),
+        "[data-node=model] a": ("#model-trace", "The model's conclusion"),
+        "[data-contributor=Nova] a": ("#requests", "Estimates the severity."),
+    }
+    for link, (target, said) in details.items():
+        page.locator(link).press("Enter")
+        expect(page.locator(f"{target}:focus-within").get_by_text(said).first).to_be_in_viewport()
+        page.go_back()
     assert viewer.errors == []
 
 
@@ -55,12 +76,12 @@ def test_another_recording_is_one_click_and_one_address_away(viewer: Viewer) -> 
     page = opened(viewer, "decisions")
     page.locator("#recordings summary").click()
     page.locator(f".recordings a[href*='recording={other}&']").click()
-    expect(page.locator("#recording-title")).to_have_text(kept(f"{other}.json").title)
-    expect(page.locator("#label")).to_contain_text(f"Case {kept(f'{other}.json').run.seed}")
+    chosen = page.locator("#recordings summary strong")
+    expect(chosen).to_contain_text(f"case {kept(f'{other}.json').run.seed}")
     expect(page.locator(".recordings")).to_be_hidden()
     assert f"recording={other}&tab=decisions" in page.url
     page.go_back()
-    expect(page.locator("#label")).to_contain_text(f"Case {RECORDING.run.seed}")
+    expect(chosen).to_contain_text(f"case {RECORDING.run.seed}")
     assert viewer.errors == []
 
 
@@ -89,6 +110,7 @@ def test_evidence_opens_on_demand_with_weights_and_plots(viewer: Viewer) -> None
     page = opened(viewer, "reasoning")
     claim = page.locator("[data-claim='hypothesis.1']")
     expect(claim.locator(".observations")).to_have_count(0)
+    page.get_by_text("All steps").click()
     page.locator("#step-diagnose summary").first.click()
     claim.locator("summary").click()
     rows = claim.locator(".observations > li")
@@ -96,13 +118,14 @@ def test_evidence_opens_on_demand_with_weights_and_plots(viewer: Viewer) -> None
     expect(rows.first).to_contain_text(CAUSE.evidence[0].what)
     expect(rows.first.locator(".weight-figure")).to_have_text(f"{CAUSE.evidence[0].weight:+.2f}")
     expect(rows.locator(".sparkline").first).to_be_visible()
-    expect(page.get_by_text("practice company").filter(visible=True)).to_have_count(1)
+    expect(page.get_by_text("practice company").filter(visible=True)).to_have_count(0)
     assert viewer.errors == []
 
 
 def test_an_anomaly_opens_to_its_metric_with_the_onset_marked(viewer: Viewer) -> None:
     page = opened(viewer, "reasoning")
     claim = page.locator("[data-claim='anomaly.0']")
+    page.get_by_text("All steps").click()
     page.locator("#step-detect summary").first.click()
     claim.locator("summary").first.click()
     expect(claim.locator(".chart-line").first).to_be_attached()

@@ -31,7 +31,8 @@ from incident_commander.views.pages import demo
 from incident_commander.views.pages.incident_data import IncidentData
 from incident_commander.views.pages.questions import search
 from incident_commander.views.pages.topology import topology_view
-from incident_commander.views.recording import claims, summary
+from incident_commander.views.recording import claims
+from incident_commander.views.recording.picture import causes
 from tests.analysis.observations.test_walk import FAILING, NOW, POOL_FULL, found, logged
 from tests.telemetry.case_folder.cases import small_case
 from tests.ui import story
@@ -56,9 +57,10 @@ def as_released(diagnosis: Diagnosis) -> Diagnosis:
 
 
 def _first_finding(record: IncidentRecord) -> str:
-    """The cause as /transparency shows it, without the sentence about the next candidate."""
-    finding = summary._cause(record)
-    return " ".join((finding.result, *(each for each in finding.reasons if "next candidate" not in each)))
+    """The conclusion in the picture on /transparency."""
+    diagnosis = record.diagnosis
+    node = causes.cause_nodes(diagnosis)[0] if diagnosis.cause else causes.inconclusive_node(diagnosis)
+    return " ".join((node.title, *node.notes))
 
 
 def surfaces(diagnosis: Diagnosis, tmp_path) -> dict[str, str]:

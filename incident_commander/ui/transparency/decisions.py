@@ -39,6 +39,10 @@ def _alternative(row: AlternativeRow) -> rx.Component:
         row,
         rx.el.h3("Each agent's score, from 0 to 1"),
         rx.el.ul(rx.foreach(row.scores, _score), class_name="scores"),
+        rx.el.p(
+            "An agent sees only part of the data, so the plan that it votes for can have a low score.",
+            class_name="note",
+        ),
         rx.el.h3(rx.cond(row.chosen, "Why it was chosen", "Why it was not chosen")),
         rx.el.ul(rx.foreach(row.why, rx.el.li), class_name="why"),
         rows(row.checks, rx.el.li, heading=rx.el.h3("Checks"), class_name="why"),

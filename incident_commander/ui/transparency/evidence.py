@@ -44,6 +44,7 @@ def claim(row: ClaimRow) -> rx.Component:
             ),
             what_is_there(row.id),
         ),
+        id="claim-" + row.id,
         class_name="claim",
         data_state=row.state,
         data_claim=row.id,

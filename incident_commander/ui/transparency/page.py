@@ -12,6 +12,7 @@ from .analytics import analytics
 from .communication import communication
 from .confidence import confidence
 from .decisions import decisions
+from .details import RevealDetails
 from .live_faults import live_faults
 from .own_run import own_run
 from .own_run_state import OwnRunState
@@ -150,7 +151,6 @@ def _tabs() -> rx.Component:
 
 def _shown() -> rx.Component:
     shown = {
-        "reasoning": ("How did the agents get from the alert to the fix?", reasoning()),
         "decisions": ("Why was this plan chosen, and is the vote genuine?", decisions()),
         "confidence": ("How sure were the agents, and how reliable are their probabilities?", confidence()),
         "communication": ("Which messages were written, and for whom?", communication()),
@@ -160,7 +160,8 @@ def _shown() -> rx.Component:
     }
     cases = ((tab, rx.fragment(question(asked), content)) for tab, (asked, content) in shown.items())
     return rx.el.div(
-        rx.match(TransparencyState.tab, *cases),
+        rx.match(TransparencyState.tab, ("reasoning", reasoning()), *cases),
+        RevealDetails.create(),
         class_name="tab",
         data_tab=TransparencyState.tab,
     )

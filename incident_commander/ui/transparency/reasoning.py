@@ -1,28 +1,31 @@
-"""The Reasoning tab: the stages in order, with the evidence for each statement."""
+"""The Reasoning tab: the picture, the AWS AI services, and the stages with the evidence for each statement."""
 
 import reflex as rx
 
 from ...views.recording.reasoning import StepRow
-from ..components.panels import empty, expandable, line, rows
+from ..components.panels import empty, expandable, folded_panel, line, rows
+from .contributions import contributions
 from .evidence import claim, produced_by
+from .picture import picture
 from .state import TransparencyState
+from .summary import how_it_was_made
 
 
 def reasoning() -> rx.Component:
-    """Render all stages, from the first alert to the lessons learned."""
-    steps = TransparencyState.reasoning.steps
-    return rows(
-        steps,
+    """Render the picture and the AI services. The details below them are collapsed."""
+    steps = rows(
+        TransparencyState.reasoning.steps,
         _step,
         empty("No alert fired in this run, so nothing was investigated."),
         ordered=True,
-        class_name="panel rows chain",
+        class_name="rows chain",
         aria_label="Steps of the response",
     )
+    return rx.fragment(picture(), contributions(), folded_panel("All steps", steps, name="steps"), how_it_was_made())
 
 
 def _step(row: StepRow) -> rx.Component:
-    name = rx.el.h2(row.label)
+    name = rx.el.h3(row.label, class_name="step-name")
     summary = [name, rx.el.span(row.conclusion, class_name="conclusion"), rx.el.time(row.at)]
     opened = line(
         summary,
@@ -33,7 +36,7 @@ def _step(row: StepRow) -> rx.Component:
             rx.cond(row.confidence != "", rx.el.span("Confidence ", row.confidence)),
             class_name="row-meta",
         ),
-        rx.cond(row.claims_name != "", rx.el.h3(row.claims_name)),
+        rx.cond(row.claims_name != "", rx.el.h4(row.claims_name)),
         rows(row.claims, claim, class_name="claims"),
         rx.cond(row.more, expandable(row.more_text, rx.el.ul(rx.foreach(row.more, claim), class_name="claims"))),
         produced_by(row.producer),

@@ -14,9 +14,11 @@ from ...views.recording.analytics import AnalyticsView, analytics_view
 from ...views.recording.calibration import HeldView, held_view
 from ...views.recording.communication import CommunicationView, communication_view
 from ...views.recording.confidence import ConfidenceView, confidence_view
+from ...views.recording.contributions import ContributionsView, contributions_view
 from ...views.recording.decisions import DecisionsView, decisions_view
 from ...views.recording.evidence import LONGEST_CLAIM, EvidenceView, NoSuchClaim, evidence_view
 from ...views.recording.folder import Card
+from ...views.recording.picture.view import PictureView, picture_view
 from ...views.recording.proof import ProofView, prove
 from ...views.recording.reasoning import ReasoningView, reasoning_view
 from ...views.recording.services import ServicesView, services_view
@@ -76,6 +78,8 @@ class TransparencyState(rx.State):
     tab: str = TABS[0]
     problem: str = ""
     head: HeadView = HeadView()
+    picture: PictureView = PictureView()
+    contributions: ContributionsView = ContributionsView()
     reasoning: ReasoningView = ReasoningView()
     decisions: DecisionsView = DecisionsView()
     confidence: ConfidenceView = ConfidenceView()
@@ -109,7 +113,7 @@ class TransparencyState(rx.State):
             if self.place != "recording":
                 self.problem = ""
                 return
-            name = asked or next((card.name for card in cards if not card.problem), "")
+            name = asked or await folder.default_name()
             self.tab = next((each for each in TABS if each == tab), TABS[0])
             if not name:
                 self._forget("")
@@ -197,6 +201,8 @@ class TransparencyState(rx.State):
         self._sent.append(self.tab)
         match self.tab:
             case "reasoning":
+                self.picture = await asyncio.to_thread(picture_view, recording)
+                self.contributions = await asyncio.to_thread(contributions_view, recording)
                 self.reasoning = await asyncio.to_thread(reasoning_view, recording)
             case "decisions":
                 self.decisions = await asyncio.to_thread(decisions_view, recording)
@@ -226,6 +232,7 @@ class TransparencyState(rx.State):
         self.label, self.head, self.opened, self.proof = "", HeadView(), {}, ProofView()
         self.reasoning, self.decisions, self.confidence = ReasoningView(), DecisionsView(), ConfidenceView()
         self.communication, self.postmortem, self.postmortem_after = CommunicationView(), "", ""
+        self.picture, self.contributions = PictureView(), ContributionsView()
         self.figure = Figure()
         self.services, self.analytics, self.impact = ServicesView(), AnalyticsView(), ChartView()
 

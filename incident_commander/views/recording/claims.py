@@ -4,7 +4,6 @@ from collections.abc import Iterator
 from typing import Literal
 
 from ...agents.event_text import event_text
-from ...agents.event_text.words import hypothesis_heading
 from ...domain.base import Value
 from ...domain.findings import Anomaly, Prediction
 from ...domain.incident import Stage
@@ -13,6 +12,7 @@ from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
 from ..decision import check_rows, plan_rows, quorum_view
 from ..findings import prediction_rows
+from .cause_names import cause_heading
 from .rule import rule_of
 
 ClaimState = Literal[
@@ -112,7 +112,7 @@ def _hypotheses(record: IncidentRecord) -> Iterator[ClaimRow]:
     for hypothesis in diagnosis.hypotheses:
         yield ClaimRow(
             id=f"hypothesis.{hypothesis.rank}",
-            text=hypothesis_heading(hypothesis, diagnosis),
+            text=cause_heading(hypothesis, diagnosis),
             detail=f"caused by the change {hypothesis.change}" if hypothesis.change else "",
             figure=text.share(hypothesis.probability),
             figure_name="probability",
@@ -176,9 +176,6 @@ def _ballots(record: IncidentRecord) -> Iterator[ClaimRow]:
             id=f"ballot.{row.voter}",
             text=f"{row.label}: {row.choice or row.state_text.lower()}",
             detail=row.reason,
-            figure=text.share(judgement.confidence) if judgement else "",
-            figure_name="confidence",
-            share=judgement.confidence if judgement else -1,
             state=row.state,
             state_text=row.state_text,
             opens=text.counted(len(judgement.evidence), "observation") if judgement else "",

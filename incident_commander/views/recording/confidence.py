@@ -4,16 +4,16 @@ import math
 from collections.abc import Iterator, Sequence
 
 from ...agents.diagnosis import CONFIRMED, LIKELY
-from ...agents.event_text.words import cause_title, hypothesis_heading, stage_words
+from ...agents.event_text.words import cause_title, stage_words
 from ...analysis.learning.calibration import wilson_interval
 from ...domain.base import Value
 from ...domain.event import AgentRun
 from ...domain.findings import Diagnosis, Hypothesis
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
-from ...domain.texts.fault_texts import cause_phrase
 from ...replay.recording import Recording
 from ..findings import GapRow, PredictionRow, gap_rows, prediction_rows, times_text
+from .cause_names import cause_heading, cause_in_sentence
 from .claims import interval_text
 
 
@@ -28,7 +28,7 @@ class LikelihoodRow(Value):
 
 
 class SurenessRow(Value):
-    """An agent's confidence in its findings or its vote, and the reason."""
+    """An agent's confidence in its findings, and what they rest on."""
 
     agent: str
     what: str
@@ -119,13 +119,13 @@ def confidence_view(recording: Recording) -> ConfidenceView:
         ),
         hypotheses=tuple(_likelihood(recording, diagnosis, each) for each in ranked),
         rest=_rest(ranked),
-        margin=margin_text(ranked),
+        margin=_margin(diagnosis),
         agents=tuple(_sureness(record)),
         forecasts=_forecasts(record),
         calibration=_calibration(record),
         truth=_truth(recording, record),
         next_question=diagnosis.next_question,
-        doubts=tuple(_doubts(ranked)),
+        doubts=tuple(_doubts(diagnosis)),
         gaps=gap_rows(record),
     )
 
@@ -133,7 +133,7 @@ def confidence_view(recording: Recording) -> ConfidenceView:
 def _likelihood(recording: Recording, diagnosis: Diagnosis, hypothesis: Hypothesis) -> LikelihoodRow:
     answer = recording.answer
     return LikelihoodRow(
-        text=hypothesis_heading(hypothesis, diagnosis),
+        text=cause_heading(hypothesis, diagnosis),
         probability=hypothesis.probability,
         probability_text=text.share(hypothesis.probability),
         leading=hypothesis == diagnosis.cause,
@@ -146,19 +146,21 @@ def _rest(ranked: Sequence[Hypothesis]) -> str:
     return text.share(left) if left > 1e-9 else "0%"
 
 
-def margin_text(ranked: Sequence[Hypothesis]) -> str:
+def _margin(diagnosis: Diagnosis) -> str:
     """Describe how much more likely the first cause is than the second.
 
     Return an empty string if there is no second cause.
     """
+    ranked = diagnosis.hypotheses
     if len(ranked) < 2 or not ranked[1].probability:
         return ""
     odds = times_text(ranked[0].probability / ranked[1].probability)
-    return f"It is {odds} more likely than the next candidate, {cause_phrase(ranked[1].fault, ranked[1].service)}."
+    return f"It is {odds} more likely than the next candidate, {cause_in_sentence(ranked[1], diagnosis)}."
 
 
-def _doubts(ranked: Sequence[Hypothesis]) -> Iterator[str]:
+def _doubts(diagnosis: Diagnosis) -> Iterator[str]:
     """Describe the evidence against the leading hypothesis, and what would have changed the ranking."""
+    ranked = diagnosis.hypotheses
     if not ranked:
         yield "No data points to a cause, so any abnormal metric could have changed the result."
         return
@@ -167,7 +169,7 @@ def _doubts(ranked: Sequence[Hypothesis]) -> Iterator[str]:
         odds = first.probability / ranked[1].probability
         heaviest = max(first.evidence, key=lambda each: each.weight, default=None)
         yield (
-            f"To rank first, {cause_phrase(ranked[1].fault, ranked[1].service)} would have needed evidence that makes "
+            f"To rank first, {cause_in_sentence(ranked[1], diagnosis)} would have needed evidence that makes "
             f"it {times_text(odds)} more likely."
         )
         if heaviest is not None:
@@ -183,17 +185,18 @@ def _doubts(ranked: Sequence[Hypothesis]) -> Iterator[str]:
 
 
 def _sureness(record: IncidentRecord) -> Iterator[SurenessRow]:
-    reasons = {str(signed.ballot.voter): text.vote_reason(signed.ballot.judgement) for signed in record.ballots}
+    """Yield each agent's confidence in its findings. A vote is a choice between plans, so it is left out."""
     for event in record.of_kind("agent.ran"):
         run = AgentRun.model_validate(event.payload)
-        voted = run.stage == "deliberate"
+        if run.stage == "deliberate" and not run.error:
+            continue
         read = ", ".join(f"{count:,} {what}" for what, count in run.inputs.items() if count)
         yield SurenessRow(
             agent=text.sentence(run.agent),
-            what="its vote" if voted else f"its result of the {stage_words(run.stage).lower()} stage",
+            what=f"its result of the {stage_words(run.stage).lower()} stage",
             confidence=run.confidence or 0.0,
             confidence_text=text.share(run.confidence) if run.confidence is not None else "failed",
-            why=run.error or (reasons.get(run.agent, "") if voted else f"It read {read}."),
+            why=run.error or f"It read {read}.",
         )
 
 

@@ -29,6 +29,7 @@ class Card(Value):
         located: Whether the diagnosis identified the service at fault but missed the cause.
         acceptable: Whether the decision was right, according to the run's report.
         services: Each AI service that answered during the run, with its location.
+        investigated: Whether a real language model investigated the incident and gave an answer.
         problem: Why the file cannot be played, and what to do. It is empty if the file can be played.
     """
 
@@ -42,6 +43,7 @@ class Card(Value):
     located: bool = False
     acceptable: bool | None = None
     services: tuple[tuple[str, str], ...] = ()
+    investigated: bool = False
     problem: str = ""
 
 
@@ -71,6 +73,14 @@ class RecordingsFolder:
         """Return the cards of the readable recordings. Runs that were resolved with the right action come first."""
         cards = [card for card in await self.cards() if not card.problem]
         return sorted(cards, key=lambda card: (card.status != "resolved", not card.acceptable))
+
+    async def default_name(self) -> str:
+        """Return the name of the recording to show first, or an empty string if none can be played.
+
+        It is the first playable recording that has a model's investigation, or else the first playable one.
+        """
+        cards = sorted(await self.playable(), key=lambda card: not card.investigated)
+        return cards[0].name if cards else ""
 
     async def open(self, name: str) -> Recording:
         """Read one recording.
@@ -113,6 +123,7 @@ class RecordingsFolder:
             located=bool(record and record.diagnosis and record.diagnosis.place),
             acceptable=recording.report.plan.acceptable,
             services=answering(record.ai_usage) if record else (),
+            investigated=bool(record and record.standing_investigation),
         )
         self._cards[name] = _Read(stamp, card)
         return card

@@ -99,7 +99,7 @@ def visit_all_pages(browser: Browser, url: str, api: str = "", *, open_to_read: 
             visit(path, ".who:visible", "Ada Lovelace")
         visit("/ops/setup", "main", f"{api}/api/alerts/alertmanager")
         expect(page.locator("main")).to_contain_text(f"curl {api}/api/v2/alerts")
-        visit("/transparency", "#label", "simulated practice company")
+        visit("/transparency", "#label", "simulated incident")
         visit("/demo", "#saved", "$")
         expect(page).to_have_url(re.compile(re.escape(f"{url}/demo?")))
         visit("/", "main", "API reference")

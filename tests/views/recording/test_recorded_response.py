@@ -40,9 +40,6 @@ def test_the_label_says_what_was_recorded_when_and_by_what() -> None:
         'The simulation injected the fault "connection pool exhaustion" into orders-db. '
         "The agents identified it correctly. Their decision was right."
     )
-    assert head.cause.result == "The connection pool of orders-db is exhausted"
-    assert head.cause.reasons[1].startswith("It is 9.56 times more likely than the next candidate")
-    assert head.decision.reasons[0] == "4 of 5 agents agree, 4 needed."
 
 
 def test_what_could_not_be_used_is_shown_as_paid_for_and_what_gave_no_answer_as_unpriced() -> None:

@@ -12,6 +12,7 @@ from incident_commander.views.recording.analytics import analytics_view
 from incident_commander.views.recording.communication import communication_view
 from incident_commander.views.recording.confidence import confidence_view
 from incident_commander.views.recording.decisions import decisions_view
+from incident_commander.views.recording.picture.view import picture_view
 from incident_commander.views.recording.reasoning import reasoning_view
 from incident_commander.views.recording.services import services_view
 from incident_commander.views.recording.summary import head_view
@@ -48,7 +49,13 @@ def test_no_view_of_a_shipped_recording_has_a_stand_ins_words_or_identifiers(nam
     shipped = kept(name)
     record = IncidentData.of_recording(name, shipped).record
     tabs = (analytics_view, communication_view, confidence_view, decisions_view, reasoning_view, services_view)
-    views = (head_view(name, shipped), insights_view(record, None), *timeline_rows(record), *record.events)
+    views = (
+        head_view(name, shipped),
+        picture_view(shipped),
+        insights_view(record, None),
+        *timeline_rows(record),
+        *record.events,
+    )
     shown = "".join(each.model_dump_json() for each in (*views, *(tab(shipped) for tab in tabs)))
     request_ids = [each.request_id for each in shipped.record.ai_usage if each.request_id]
     made_up = ["scripted", "stand-in document", "s3://", "KB12345678", "AbCdEf0123", '"gr1', "grounding rated"]

@@ -1,0 +1,19 @@
+"""Links from the picture to the details in a tab."""
+
+import reflex as rx
+
+from .address import PATH
+from .state import TransparencyState
+
+
+class RevealDetails(rx.Component):
+    """Opens and focuses the element that the URL's fragment names, as soon as its tab has loaded."""
+
+    library = "$/public/transparency.js"
+    tag = "RevealDetails"
+
+
+def details_link(label: str, *, tab: str, anchor: str, class_name: str) -> rx.Component:
+    """Render a link to the element with the ID `anchor` in a tab of the displayed recording."""
+    href = f"{PATH}?recording={TransparencyState.name}&tab={tab}#{anchor}"
+    return rx.el.a(label, href=href, class_name=class_name, prevent_scroll_reset=True)

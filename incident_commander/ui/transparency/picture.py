@@ -1,0 +1,150 @@
+"""The picture of the reasoning: the alert, the evidence, the competing causes, the vote and the verified fix."""
+
+import reflex as rx
+
+from ...views.decision import VoteRow
+from ...views.recording.picture.parts import CauseNode, EvidenceNode, Line, Node
+from ..components.badges import chip
+from ..components.charts import sparkline
+from ..components.icons import icon
+from ..components.panels import empty, rows
+from .details import details_link
+from .state import TransparencyState
+
+
+class Lines(rx.Component):
+    """Draws lines between the elements with `data-node` in its parent, wherever the layout has put them."""
+
+    library = "$/public/transparency.js"
+    tag = "Lines"
+
+    lines: rx.Var[tuple[Line, ...]]
+
+
+def picture() -> rx.Component:
+    """Render the picture, and below it the comparison with the fault that the simulation injected."""
+    head = TransparencyState.head
+    return rx.el.section(
+        rx.cond(head.incident != "", _diagram(), empty("No alert fired in this run, so there was nothing to decide.")),
+        rx.el.p(
+            rx.cond(head.right, icon("circle-check"), icon("circle-x")),
+            rx.el.span(head.judgement),
+            class_name="judgement",
+            data_right=head.right,
+        ),
+        id="picture",
+        class_name="panel",
+        aria_label="The reasoning, from the alert to the fix",
+    )
+
+
+def _diagram() -> rx.Component:
+    shown = TransparencyState.picture
+    keys = rx.el.p(
+        rx.el.span("supports", data_kind="supports"),
+        rx.el.span("contradicts", data_kind="contradicts"),
+        class_name="line-keys",
+        aria_hidden="true",
+    )
+    return rx.el.div(
+        Lines.create(lines=shown.lines),
+        _step("alert", "Alert", _node(shown.alert)),
+        _step(
+            "evidence",
+            "Evidence",
+            rows(shown.evidence, _evidence, empty("No observation pointed to a cause."), class_name="nodes"),
+            aside=rx.cond(shown.evidence, keys),
+        ),
+        _step(
+            "causes",
+            "Possible causes",
+            rx.cond(shown.inconclusive.id != "", _node(shown.inconclusive)),
+            rows(shown.causes, _cause, ordered=True, class_name="nodes"),
+        ),
+        rx.cond(shown.model.id != "", _model(shown.model)),
+        _step("vote", "Vote", _node(shown.vote, rows(shown.voters, _voter, class_name="voters"))),
+        _step("fix", "Fix and result", _node(shown.fix), _node(shown.result)),
+        class_name="diagram",
+    )
+
+
+def _step(name: str, title: str, *nodes: rx.Component, aside: rx.Component | None = None) -> rx.Component:
+    return rx.el.div(
+        rx.el.div(rx.el.h2(title), aside if aside is not None else rx.fragment(), class_name="step-head"),
+        rx.el.div(*nodes, class_name="step-nodes"),
+        class_name="diagram-step",
+        data_step=name,
+    )
+
+
+def _box(node: Node, *content: rx.Component) -> rx.Component:
+    return rx.el.div(*content, class_name="diagram-node", data_node=node.id, data_tone=node.tone)
+
+
+def _title(node: Node) -> rx.Component:
+    """Render the link to a node's details. The stylesheet stretches it over the whole node."""
+    return details_link(node.title, tab=node.tab, anchor=node.anchor, class_name="node-title")
+
+
+def _label(node: Node) -> rx.Component:
+    return rx.cond(node.label != "", rx.el.p(node.label, class_name="node-label"))
+
+
+def _notes(node: Node) -> rx.Component:
+    return rx.foreach(node.notes, lambda note: rx.el.p(note, class_name="node-note"))
+
+
+def _node(node: Node, *more: rx.Component) -> rx.Component:
+    return _box(node, _label(node), _title(node), _notes(node), *more)
+
+
+def _evidence(node: EvidenceNode) -> rx.Component:
+    effects = rx.el.p(
+        rx.cond(node.supports != "", chip(f"Supports {node.supports}", "supports")),
+        rx.cond(node.contradicts != "", chip(f"Contradicts {node.contradicts}", "contradicts")),
+        class_name="node-effects",
+        aria_hidden="true",
+    )
+    return rx.el.li(
+        _box(
+            node,
+            rx.el.div(_label(node), sparkline(node.plot), class_name="node-source"),
+            _title(node),
+            effects,
+            rx.el.p(node.effects, class_name="sr-only"),
+        )
+    )
+
+
+def _cause(node: CauseNode) -> rx.Component:
+    probability = rx.el.p(
+        rx.el.span(class_name="share-bar", style={"--share": f"{node.probability}"}, aria_hidden="true"),
+        rx.el.strong(node.probability_text),
+        rx.el.span(" probability", class_name="sr-only"),
+        class_name="node-probability",
+    )
+    letter = rx.el.span(class_name="node-letter", data_letter=node.letter, aria_hidden="true")
+    return rx.el.li(_box(node, letter, _label(node), _title(node), _notes(node), probability))
+
+
+def _voter(row: VoteRow) -> rx.Component:
+    agrees = row.state == "for"
+    return rx.el.li(
+        rx.cond(agrees, icon("circle-check"), icon("circle-minus")),
+        rx.el.span(row.label),
+        rx.cond(agrees, rx.el.span(" agrees", class_name="sr-only"), rx.el.small(row.state_text)),
+        data_state=row.state,
+    )
+
+
+def _model(node: Node) -> rx.Component:
+    return rx.el.div(
+        _box(
+            node,
+            rx.el.h2(icon("sparkles"), "A language model's second opinion"),
+            _title(node),
+            _notes(node),
+            rx.el.p(chip("Recorded", "recorded"), rx.el.span(node.label), class_name="node-note node-origin"),
+        ),
+        class_name="diagram-model",
+    )

@@ -1,0 +1,183 @@
+"""Chooses the competing causes and the few observations that decided between them."""
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from ....domain.findings import Diagnosis, Evidence, Hypothesis
+from ....domain.telemetry import MetricTrace
+from ....domain.texts import wording as text
+from ....domain.texts.missing_data import missing_data
+from ....domain.texts.titles import capitalised_title
+from ...sparklines import sparkline
+from ..cause_names import blames_same_change, cause_heading
+from .parts import CauseNode, EvidenceNode, Line, Node
+
+LETTERS = "ABC"
+"""One letter for each cause that is shown."""
+MAX_OBSERVATIONS = 5
+"""As many as can be read at a glance, and fit on the first screen of a laptop."""
+MIN_WEIGHT = 0.5
+"""Weaker evidence changes the odds of a cause by less than two thirds, and gets no line."""
+FULL_WEIGHT = 6.0
+"""The weight of the widest line. The strongest rules give about this much."""
+
+_TIME = re.compile(r" (?:at|since) \d\d:\d\d(?::\d\d)? UTC")
+_SENTENCE = re.compile(r'(?:"[^"]*"|.)+?(?:\.(?= [A-Z\d])|$)', re.DOTALL)
+"""A sentence does not end inside a quoted log line."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Effect:
+    """The weight of an observation for one cause."""
+
+    cause: CauseNode
+    weight: float
+
+
+def competing(diagnosis: Diagnosis) -> tuple[Hypothesis, ...]:
+    """Return the most likely causes. One that blames the leading cause's change does not compete with it."""
+    return tuple(each for each in diagnosis.hypotheses if not blames_same_change(each, diagnosis))[: len(LETTERS)]
+
+
+def cause_nodes(diagnosis: Diagnosis) -> tuple[CauseNode, ...]:
+    """Return a node for each competing cause, most likely first."""
+    return tuple(_cause(each, letter, diagnosis) for each, letter in zip(competing(diagnosis), LETTERS, strict=False))
+
+
+def inconclusive_node(diagnosis: Diagnosis) -> Node:
+    """Return the node that says why no cause was accepted. It is empty if one was."""
+    if diagnosis.cause:
+        return Node()
+    doubt = "The evidence was too weak for any cause."
+    if place := diagnosis.place:
+        doubt = f"The fault is in this service with a probability of {text.share(place.probability)}."
+    return Node(
+        id="inconclusive",
+        label="Inconclusive",
+        title=capitalised_title(diagnosis),
+        notes=(missing_data(diagnosis) or doubt,),
+        tone="warn",
+        tab="confidence",
+        anchor="causes",
+    )
+
+
+def weighed_evidence(
+    diagnosis: Diagnosis, traces: Sequence[MetricTrace]
+) -> tuple[tuple[EvidenceNode, ...], tuple[Line, ...]]:
+    """Return the decisive observations, and their lines to the causes that they support or contradict."""
+    ranked = competing(diagnosis)
+    causes = tuple(zip(ranked, cause_nodes(diagnosis), strict=True))
+    nodes, lines = [], []
+    for place, evidence in enumerate(_decisive(diagnosis)):
+        weights = (_Effect(node, _weight(evidence, hypothesis)) for hypothesis, node in causes)
+        effects = [each for each in weights if abs(each.weight) >= MIN_WEIGHT]
+        node = _evidence(f"evidence-{place}", evidence, effects).updated({"plot": sparkline(evidence, traces)})
+        nodes.append(node)
+        lines += [_line(node, each) for each in effects]
+    return tuple(nodes), tuple(lines)
+
+
+def _cause(hypothesis: Hypothesis, letter: str, diagnosis: Diagnosis) -> CauseNode:
+    is_accepted = hypothesis == diagnosis.cause
+    return CauseNode(
+        id=f"cause-{hypothesis.rank}",
+        label=f"{text.sentence(diagnosis.verdict)} root cause" if is_accepted else "",
+        title=cause_heading(hypothesis, diagnosis),
+        notes=(_attribution(hypothesis),) if is_accepted and hypothesis.change else (),
+        tone="leading" if is_accepted else "",
+        tab="reasoning",
+        anchor=f"claim-hypothesis.{hypothesis.rank}",
+        letter=letter,
+        probability=hypothesis.probability,
+        probability_text=text.share(hypothesis.probability),
+    )
+
+
+def _attribution(cause: Hypothesis) -> str:
+    # A diagnosis stores the kind of a change only in the text of its evidence.
+    is_deployment = any(each.what.startswith(f"Deploy {cause.change}") for each in cause.evidence)
+    return f"Caused by {'deployment' if is_deployment else 'change'} {cause.change}"
+
+
+def _decisive(diagnosis: Diagnosis) -> list[Evidence]:
+    """Return the observations to show, grouped by cause so that few lines cross."""
+    limit = MAX_OBSERVATIONS if diagnosis.cause else MAX_OBSERVATIONS - 1  # the verdict has a node of its own
+    chosen: dict[str, tuple[int, Evidence]] = {}
+    for cause, evidence in _by_importance(diagnosis):
+        if len(chosen) < limit:
+            chosen.setdefault(evidence.what, (cause.rank, evidence))
+    return [evidence for _, evidence in sorted(chosen.values(), key=lambda each: (each[0], -each[1].weight))]
+
+
+def _by_importance(diagnosis: Diagnosis) -> Iterator[tuple[Hypothesis, Evidence]]:
+    """Yield the leading cause's best evidence and its change, what speaks against each cause, and then the rest."""
+    ranked = competing(diagnosis)
+    if not ranked:
+        return
+    leading = ranked[0]
+    supporting = _strongest_per_signal(leading)
+    blamed = [each for each in supporting if each.signal == "changes" and diagnosis.cause and leading.change]
+    yield from ((leading, each) for each in (*supporting[:2], *blamed))
+    for cause in ranked:
+        telling = _strongest(cause.against) or _strongest_per_signal(cause)
+        yield from ((cause, each) for each in telling[:1])
+    yield from ((leading, each) for each in supporting[2:3])
+
+
+def _strongest_per_signal(cause: Hypothesis) -> list[Evidence]:
+    """Return the strongest support from each kind of telemetry. A repetition of the alert or the cause is left out."""
+    strongest: dict[str, Evidence] = {}
+    for each in _strongest(cause.evidence):
+        repeats_title = bool(cause.title) and cause.title in each.what
+        if each.signal != "alerts" and not repeats_title:
+            strongest.setdefault(each.signal, each)
+    return list(strongest.values())
+
+
+def _strongest(evidence: Sequence[Evidence]) -> list[Evidence]:
+    return sorted((each for each in evidence if abs(each.weight) >= MIN_WEIGHT), key=lambda each: -abs(each.weight))
+
+
+def _weight(evidence: Evidence, cause: Hypothesis) -> float:
+    """Return the weight of an observation for a cause. Each cause stores its own copy, with the same text."""
+    return sum(each.weight for each in (*cause.evidence, *cause.against) if each.what == evidence.what)
+
+
+def _evidence(node_id: str, evidence: Evidence, effects: Sequence[_Effect]) -> EvidenceNode:
+    supported = [each.cause for each in effects if each.weight > 0]
+    contradicted = [each.cause for each in effects if each.weight < 0]
+    return EvidenceNode(
+        id=node_id,
+        label=text.sentence(text.signal_word(evidence.signal)),
+        title=_briefly(evidence),
+        tab="reasoning",
+        anchor=effects[0].cause.anchor if effects else "step-diagnose",
+        supports=_letters(supported),
+        contradicts=_letters(contradicted),
+        effects=text.paragraph(
+            *(f"Supports: {each.title}." for each in supported),
+            *(f"Contradicts: {each.title}." for each in contradicted),
+        ),
+    )
+
+
+def _letters(causes: Sequence[CauseNode]) -> str:
+    return text.listed([each.letter for each in causes]) if causes else ""
+
+
+def _briefly(evidence: Evidence) -> str:
+    """Return the first sentence without its time. An objection stays whole, because its reason comes last."""
+    said = _TIME.sub("", evidence.what)
+    first = _SENTENCE.match(said)
+    return first.group() if first and evidence.weight > 0 else said
+
+
+def _line(node: EvidenceNode, effect: _Effect) -> Line:
+    return Line(
+        source=node.id,
+        target=effect.cause.id,
+        kind="supports" if effect.weight > 0 else "contradicts",
+        strength=min(1.0, abs(effect.weight) / FULL_WEIGHT),
+    )

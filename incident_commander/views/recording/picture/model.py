@@ -1,0 +1,52 @@
+"""What a language model's investigation added to the agents' own reasoning."""
+
+from ....domain.model_investigation import TOOL_UNAVAILABLE, ModelInvestigation
+from ....domain.model_opinion import Agreement
+from ....domain.record import IncidentRecord
+from ....domain.texts import wording as text
+from ....domain.texts.model_texts import conclusion_text
+from ....domain.usage import ENDPOINT_KINDS
+from .parts import Node
+
+_AGREEMENTS: dict[Agreement, str] = {
+    "agree": "It found the same cause as the agents.",
+    "agree_in_part": "It agrees with the agents in part.",
+    "found_nothing": "The agents did not confirm its conclusion.",
+    "disagree": "It disagrees with the agents.",
+}
+
+
+def model_node(record: IncidentRecord) -> Node:
+    """Return the node with the model's conclusion. It is empty unless a real model reached one."""
+    investigation = record.standing_investigation
+    if investigation is None or not investigation.has_answer:
+        return Node()
+    conclusion = investigation.conclusion
+    own_words = f"“{conclusion.title}”" if conclusion and conclusion.title else ""
+    return Node(
+        id="model",
+        label=_source(investigation),
+        title=own_words or conclusion_text(conclusion, investigation.suggestions),
+        notes=(text.paragraph(_work(investigation), _comparison(record, investigation)),),
+        tab="services",
+        anchor="model-trace",
+    )
+
+
+def _source(investigation: ModelInvestigation) -> str:
+    endpoint = next((each.service for each in investigation.usage if each.service in ENDPOINT_KINDS), None)
+    return f"From an {ENDPOINT_KINDS[endpoint]}, not Bedrock" if endpoint else "From Amazon Bedrock"
+
+
+def _work(investigation: ModelInvestigation) -> str:
+    calls = sum(step.kind == "tool" and step.title != TOOL_UNAVAILABLE for step in investigation.steps)
+    return f"It made {text.counted(calls, 'lookup')}." if calls else ""
+
+
+def _comparison(record: IncidentRecord, investigation: ModelInvestigation) -> str:
+    opinion, fix, chosen = record.model_opinion, investigation.fix, record.chosen
+    if opinion is None:
+        return ""
+    if opinion.agreement == "agree" and fix and chosen and fix.plan.action == chosen.action:
+        return "It reached the same cause and fix as the agents."
+    return _AGREEMENTS[opinion.agreement]

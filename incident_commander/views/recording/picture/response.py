@@ -1,0 +1,98 @@
+"""The alert that began an incident, and the vote, the fix and the result that ended it."""
+
+from ....agents.event_text import event_text
+from ....domain.alert import Alert
+from ....domain.record import IncidentRecord
+from ....domain.texts import wording as text
+from ....domain.times import TO_HAND_OVER, TO_RESOLVE, incident_times
+from ...decision import CheckRow, QuorumView, action_view, check_rows
+from ..summary import status_text
+from .parts import Node
+
+
+def alert_node(record: IncidentRecord) -> Node:
+    """Return the alert that opened the incident."""
+    grouped = record.of_kind("alert.grouped")
+    stored = grouped[0].payload.get("alert") if grouped else None
+    alert = Alert.model_validate(stored) if stored else None
+    summary = alert.annotations.get("summary", "") if alert else ""
+    others = len(grouped) - 1
+    return Node(
+        id="alert",
+        label=text.sentence(alert.severity) if alert else "",
+        title=summary or record.incident.title,
+        notes=(f"{text.counted(others, 'related alert')} followed.",) if others > 0 else (),
+        tone="bad",
+        tab="reasoning",
+        anchor="step-alerts",
+    )
+
+
+def vote_node(quorum: QuorumView) -> Node:
+    """Return the count of the newest round. It shows agreement, and none of the voters' percentages."""
+    node = Node(id="vote", tab="decisions", anchor="ballots")
+    if quorum.state == "none":
+        return node.updated({"title": "There was no vote", "notes": (quorum.reason,) if quorum.reason else ()})
+    is_decided = quorum.state == "reached"
+    needed = f"A decision needs {quorum.required}." if is_decided else f"No decision: {quorum.required} were needed."
+    return node.updated(
+        {
+            "title": f"{quorum.leading} of {quorum.n} agents agree",
+            "notes": (needed,),
+            "tone": "good" if is_decided else "warn",
+        }
+    )
+
+
+def fix_node(record: IncidentRecord) -> Node:
+    """Return the action that ran, or else the plan that was chosen, with what became of it."""
+    action = action_view(record)
+    node = Node(id="fix", title=action.text, tab="decisions", anchor="carried-out")
+    if action.state == "none":
+        return node.updated({"title": "No action ran"})
+    if action.state == "nothing":
+        return node
+    if action.rollback_state:
+        # "Rolled back" alone would be ambiguous above an action that is itself a rollback.
+        label = "Applied, then undone" if action.rollback_state == "Rolled back" else action.rollback_state
+        return node.updated({"label": label, "tone": "warn"})
+    if action.state != "applied":
+        return node.updated({"label": action.state_text, "tone": "warn"})
+    return node.updated({"label": "Applied after approval" if action.approval else "Applied automatically"})
+
+
+def result_node(record: IncidentRecord) -> Node:
+    """Return how the incident ended, with the checks that verified the fix."""
+    status, checks = record.incident.status, check_rows(record)
+    durations = incident_times(record).durations()
+    took = [f"{each.label}: {each.text}" for each in durations if each.label in (TO_RESOLVE, TO_HAND_OVER)][:1]
+    node = Node(id="result", tone="good" if status == "resolved" else "warn", tab="decisions")
+    if not checks:
+        notes = (_why_not_applied(record), *took)
+        return node.updated({"title": status_text(status), "notes": tuple(filter(None, notes)), "anchor": "course"})
+    passed = sum(each.state == "met" for each in checks)
+    return node.updated(
+        {
+            "label": status_text(status),
+            "title": f"{passed} of {text.counted(len(checks), 'check')} passed",
+            "notes": tuple(filter(None, (_measured(record, checks), *took))),
+            "tab": "reasoning",
+            "anchor": "step-verify",
+        }
+    )
+
+
+def _why_not_applied(record: IncidentRecord) -> str:
+    changed, plan = record.latest("incident.status_changed"), record.chosen
+    return event_text(changed).detail if changed and plan and plan.action else ""
+
+
+def _measured(record: IncidentRecord, checks: tuple[CheckRow, ...]) -> str:
+    """Describe the first check that failed, or else the first check, with its value before and after the action."""
+    pairs = list(zip(record.registered, checks, strict=True))
+    registered, row = next((pair for pair in pairs if pair[1].state == "unmet"), pairs[0])
+    check = registered.check
+    if registered.before is None or row.observed in ("", "no data") or check.units or check.workload:
+        return ""
+    before = text.quantity(registered.before, text.check_unit(check))
+    return f"{text.check_subject(check)} went from {before} to {row.observed}."
