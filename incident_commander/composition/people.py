@@ -27,6 +27,7 @@ from ..response.people.orders import Orders
 from ..response.proposals.answers import ProposalAnswers
 from ..response.proposals.permission import ProposalPermission
 from ..response.slack.questions import SlackAsking
+from ..response.summaries.live_queries import LiveQueries
 from ..risks.service import RiskService
 from ..views.conversations import Conversations
 from ..views.operations import Operations
@@ -111,6 +112,7 @@ def build_operations(
         ai_services=(),
         paused_ai_services=model.resting,
         conversations=Conversations(database, None),
+        live_queries=LiveQueries(stages, environments, environments.connect),
     )
     model.follow(partial(_use_model, operations, environments, models, response))
     return operations, SlackServices(slack, asking, _threads(base, operations, slack))

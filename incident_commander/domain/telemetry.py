@@ -23,6 +23,7 @@ from .base import ServiceName, UtcDatetime, Value
 from .cluster import ClusterState
 from .hosts import HostState
 from .provenance import Provenance
+from .source_links import JaegerLink, LogsLink, MetricLink
 
 ServiceKind = Literal["edge", "api", "worker", "database", "cache", "queue", "storage", "unknown"]
 ChangeKind = Literal["deploy", "commit", "flag", "config", "scaling"]
@@ -85,6 +86,7 @@ class MetricSeries:
         instance: The pod, host or process that was measured. Empty if the series covers the whole service.
         help: The exporter's description of the metric. This is untrusted input.
         version: The release that the instance runs, if a label identifies the release.
+        link: Where the source's own interface shows the series, if it has one.
     """
 
     service: ServiceName
@@ -97,6 +99,7 @@ class MetricSeries:
     instance: str = ""
     help: str = ""
     version: str = ""
+    link: MetricLink | None = None
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -156,6 +159,7 @@ class LogRecord:
         attributes: The other fields as (name, text) pairs, in their original order.
         source: The telemetry source, as in MetricSeries.
         is_sampled: Whether the source has, or may have, other such lines that were not read.
+        link: Where the source's own interface shows the line, if it has one.
     """
 
     at: datetime
@@ -165,6 +169,7 @@ class LogRecord:
     attributes: tuple[tuple[str, str], ...] = ()
     source: str = ""
     is_sampled: bool = field(default=False, compare=False)
+    link: LogsLink | None = field(default=None, compare=False)
 
 
 def as_sample(records: Iterable[LogRecord]) -> list[LogRecord]:
@@ -179,6 +184,7 @@ class Span:
     Attributes:
         attributes: The other fields, such as an error message, as (name, text) pairs in their original order.
         source: The telemetry source, as in MetricSeries.
+        link: Where the source's own interface shows the span, if it has one.
     """
 
     trace_id: str
@@ -191,6 +197,7 @@ class Span:
     error: bool
     attributes: tuple[tuple[str, str], ...] = ()
     source: str = ""
+    link: JaegerLink | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -351,6 +358,8 @@ class Suspect:
         aliases: Its other names and its addresses.
         is_machine: Whether it is a machine that such a service runs on.
         wants_constants: Whether its constant series should be read too, even if that takes more queries.
+        metric_words: Lower-case words that a person searches for. The metrics that have them in their names are read
+            first, including sorts of series that a diagnosis leaves out. The words must not be sent to a source.
     """
 
     service: ServiceName
@@ -358,6 +367,11 @@ class Suspect:
     aliases: tuple[str, ...] = ()
     is_machine: bool = False
     wants_constants: bool = False
+    metric_words: tuple[str, ...] = ()
+
+    def words_in(self, metric: str) -> int:
+        """Count the `metric_words` that a metric's name contains."""
+        return sum(word in metric.casefold() for word in self.metric_words)
 
 
 @dataclass(frozen=True, slots=True)

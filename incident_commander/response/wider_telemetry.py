@@ -27,11 +27,16 @@ Screen = Callable[[Case], Awaitable[Case]]
 
 @dataclass(frozen=True, slots=True)
 class WiderTelemetry:
-    """Adds to the telemetry of a case. Implements `LiveSources`. Anything that cannot be read is reported as a gap."""
+    """Adds to the telemetry of a case. Implements `LiveSources`. Anything that cannot be read is reported as a gap.
+
+    Attributes:
+        metric_words: See `Suspect`.
+    """
 
     case: Case
     environment: Environment
     screen: Screen | None = None
+    metric_words: tuple[str, ...] = ()
 
     @property
     def signals(self) -> frozenset[Signal]:
@@ -64,7 +69,7 @@ class WiderTelemetry:
         standard = await read_or(gaps, partial(self.environment.metrics.metrics, earlier), ()) if earlier else ()
         parts = [Details(seen.instances, seen.discovered, constant=seen.constant)]
         if component is not None:
-            suspect = replace(suspect_named(component, seen), wants_constants=True)
+            suspect = replace(suspect_named(component, seen), wants_constants=True, metric_words=self.metric_words)
             for window in filter(None, (self.case.observations.window, earlier)):
                 parts.append(await read_details(self.environment.details, [suspect], window))
         found = Details.of(parts)
@@ -95,7 +100,7 @@ class WiderTelemetry:
             read = Counter(own) | Counter(each for each in older if component in (None, each.service))
             new = list((read - Counter(seen.logs)).elements())
             added = sorted((*new, *without_copies(on_hosts, (*seen.logs, *new))), key=lambda each: each.at)
-            kept = _newest(added, "logs", gaps)
+            kept = newest(added, "logs", gaps)
             return tuple(sorted((*(kept if kept is added else as_sample(kept)), *seen.logs), key=lambda each: each.at))
 
         return replace(seen, logs=await asyncio.to_thread(merged))
@@ -118,7 +123,7 @@ class WiderTelemetry:
         own = await asyncio.to_thread(
             sorted, (each for each in older if component in (None, each.service)), key=lambda each: each.start
         )
-        return replace(seen, traces=(*_newest(own, "traces", gaps), *seen.traces))
+        return replace(seen, traces=(*newest(own, "traces", gaps), *seen.traces))
 
     async def _changes(
         self, seen: Observations, component: ServiceName | None, earlier: Window | None, gaps: list[Gap]
@@ -128,7 +133,7 @@ class WiderTelemetry:
             read = (*read, *await read_or(gaps, partial(self.environment.hosts.changes, seen.hosts, earlier), ()))
         known = {(each.at, each.service, each.reference) for each in seen.changes}
         new = [each for each in read if (each.at, each.service, each.reference) not in known]
-        older = changes_for(self.case.alerts, _newest(new, "changes", gaps))
+        older = changes_for(self.case.alerts, newest(new, "changes", gaps))
         if older and self.screen is not None:
             screened = await self.screen(replace(self.case, observations=replace(seen, changes=older)))
             if not (older := screened.observations.changes):
@@ -148,7 +153,7 @@ class WiderTelemetry:
         return replace(seen, accounts=states or seen.accounts)
 
 
-def _newest(oldest_first: Sequence[T], signal: Signal, gaps: list[Gap]) -> Sequence[T]:
+def newest(oldest_first: Sequence[T], signal: Signal, gaps: list[Gap]) -> Sequence[T]:
     """Return at most `MAX_QUERIED_ITEMS` items, and add a gap if there are more."""
     if len(oldest_first) <= MAX_QUERIED_ITEMS:
         return oldest_first

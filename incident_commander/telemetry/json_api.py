@@ -96,6 +96,11 @@ class JsonApi(ABC):
         self._places = asyncio.Semaphore(self.at_once)
         self._answered_at = 0.0
 
+    @property
+    def url(self) -> str:
+        """The base URL, which has no credentials."""
+        return self._url
+
     async def ask(
         self,
         kind: type[A],

@@ -39,6 +39,7 @@ from ..response.people.assignees import Assignees
 from ..response.people.orders import Orders
 from ..response.quarantine import Quarantine
 from ..response.stage_context import load_record
+from ..response.summaries.live_queries import LiveQueries
 from ..response.trust import Trust
 from ..risks.service import RiskService
 from ..sandbox import PracticeCompany
@@ -88,6 +89,7 @@ class Operations:
     ai_services: tuple[ServiceState, ...]
     paused_ai_services: Callable[[], tuple[str, ...]]
     conversations: Conversations
+    live_queries: LiveQueries
     risks: RiskService
 
     @cached_property

@@ -32,6 +32,7 @@ from .incident import StageRow
 from .insights import InsightsView
 from .investigate.citations import OpenedCitation
 from .investigate.clues import ClueRow
+from .investigate.source_query import SourceQueryView
 from .investigate.tab import InvestigateView, Precedence
 from .learning import LabelView, LearningView
 from .local_times import VERBATIM, Verbatim
@@ -212,6 +213,7 @@ class OpsView(Value):
     precedence: Precedence = Precedence()
     clues: tuple[ClueRow, ...] = ()
     investigate: InvestigateView = InvestigateView()
+    source_query: SourceQueryView = SourceQueryView()
     label: LabelView = LabelView()
     suggestions: SuggestionsView = SuggestionsView()
     model_traces: tuple[TraceRow, ...] = ()

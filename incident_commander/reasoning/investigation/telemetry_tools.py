@@ -15,7 +15,6 @@ from pydantic import BaseModel, Field
 from ...domain.base import ServiceName
 from ...domain.hosts import HostState
 from ...domain.telemetry import Change, LogRecord, MetricSeries, Observations, Signal, from_epoch
-from ..masking import Masks
 from .citations import MOST_LINES, Note, Section
 from .coverage import SAMPLED_LOGS, SAMPLED_TRACES, time_range, true_gaps
 from .diffs import SHORT_DIFF_LINES, diff_lines
@@ -23,6 +22,7 @@ from .hosts.facts import HostFact, machine_of
 from .hosts.reading import coverage_notes, facts_about
 from .log_groups import PREFIX, is_complaint, log_groups
 from .log_values import differences, differences_line
+from .matching import matches
 from .metric_lines import LEAD_SECONDS, family_of, importance_of, levels, named, value_text, with_help
 from .object_lines import cluster_lines, resource_lines
 from .operations import compared_operations
@@ -88,13 +88,7 @@ class Reader(BaseModel):
 
     def _matches(self, text: str) -> bool:
         """Search a text. A masked value matches only as a whole, so that nobody can guess it letter by letter."""
-        lower, masks = text.casefold(), Masks()
-        choices = map(str.split, self.containing.casefold().split("|"))
-        found = [words for words in choices if all(word in lower for word in words)]
-        if not any(found):
-            return bool(found)
-        shown, whole = masks.mask(text).casefold(), {each.casefold() for each in masks.undone.values()}
-        return any(all(word in shown or word in whole for word in words) for words in found)
+        return matches(self.containing, text, allows_whole_values=True)
 
 
 class _SourceReader(Reader):

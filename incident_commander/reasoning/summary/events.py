@@ -13,6 +13,7 @@ from ..investigation.hosts.sections import notable_facts
 from ..investigation.metric_lines import LEAD_SECONDS
 from ..investigation.overview import is_routine
 from ..masking import Masks
+from .links import change_link
 from .texts import shown
 from .weights import CHANGE_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT
 
@@ -45,6 +46,7 @@ def _change_item(change: Change, onset: datetime, masks: Masks) -> EventItem:
         began=change.at,
         weight=weight,
         source=change.source,
+        link=change_link(change),
         event=change.kind,
         text=shown(change.summary or change.reference, masks),
         reference=shown(change.reference, masks),

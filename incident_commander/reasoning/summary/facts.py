@@ -10,6 +10,7 @@ from ...domain.texts.wording import as_sentence
 from ..investigation.hosts.sections import notable_facts
 from ..investigation.operations import compared_operations
 from ..masking import Masks
+from .links import operation_link
 from .texts import shown
 from .weights import DEFECT_WEIGHT, ERROR_WEIGHT, ROUTINE_WEIGHT
 
@@ -74,6 +75,8 @@ def _operations(reading: IncidentReading, onset: datetime, masks: Masks) -> Iter
                 id=item_id("operation", each.service, shown(each.name, Masks())),
                 service=each.service,
                 weight=ERROR_WEIGHT,
+                source=each.since[-1].source,
+                link=operation_link(each.since[-1], reading.telemetry.window),
                 origin="traces",
                 text=shown(each.sentence.removeprefix(f"{each.service}: "), masks),
             )

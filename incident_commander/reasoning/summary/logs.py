@@ -12,6 +12,7 @@ from ...domain.texts.secret_patterns import redacted
 from ..investigation.log_groups import LogGroup, log_groups, text_of
 from ..investigation.telemetry_tools import in_turns
 from ..masking import Masks
+from .links import lines_link
 from .texts import shown
 from .weights import ERROR_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT, explained_by
 
@@ -83,14 +84,16 @@ def _item(group: LogGroup, observed: Observation | None, window: Window, masks: 
     examples = _examples(group, MAX_LINES if weight else MAX_USUAL_LINES)
     lines = tuple(LogLine(at=each.at, text=shown(text_of(each), masks)) for each in examples)
     began = {"stopped": last.at, "rising": group.lines[min(group.before, len(group.lines) - 1)].at, "new": group.began}
+    template = shown(group.template, masks)
     item = LogItem(
         id=item_id("log", group.service, last.level, redacted(group.template), group.status),
         service=group.service,
         began=began.get(trend),
         weight=weight,
         source=last.source,
+        link=lines_link(last, template, window),
         level=last.level,
-        template=shown(group.template, masks),
+        template=template,
         trend=trend,
         before=None if group.expected is None else group.before,
         since=group.since,

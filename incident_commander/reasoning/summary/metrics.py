@@ -17,6 +17,7 @@ from ..investigation.changed_metrics import MetricChange, metric_changes
 from ..investigation.metric_lines import family_of, importance_of, is_date, named, value_text
 from ..investigation.telemetry_tools import in_turns
 from ..masking import Masks
+from .links import series_link
 from .texts import shown
 from .weights import METRIC_WEIGHT, SLIGHT_WEIGHT, explained_by
 
@@ -64,6 +65,7 @@ def metric_item(
         id=item_id("metric", series.service, redacted(named(series))),
         service=series.service or None,
         source=series.source,
+        link=series_link(series),
         name=shown(named(series), masks),
         trace=trace.updated(exact if _needs_all_digits(values) else exact | rounded),
         before=_level(values[is_before], series),

@@ -16,6 +16,7 @@ from ..masking import Masks
 from .clues import ranked_clues
 from .events import event_items
 from .facts import fact_items
+from .links import with_limited_links
 from .logs import counted_by_source, log_items
 from .metrics import metric_items
 from .texts import shown
@@ -50,7 +51,7 @@ def summarise(
     return TelemetrySummary(
         window=seen.window,
         onset=onset,
-        items=items,
+        items=tuple(with_limited_links(items)),
         clues=tuple(each.id for each in ranked_clues(items, diagnosis)),
         services=tuple(services),
         calls=calls,

@@ -4,15 +4,19 @@ The results of live queries are stored separately, so that a new summary does no
 with the incident, because their names contain its ID.
 """
 
+from datetime import timedelta
 from functools import lru_cache
 
 from ...domain.base import IncidentId
+from ...domain.telemetry import MetricTrace
 from ...domain.telemetry_summary import Item, TelemetrySummary
 from ...store import Database, Unit
 
 MAX_QUERIED_ITEMS = 60
 """The number of results of live queries that an incident keeps. The oldest are dropped first."""
 _CACHED_SUMMARIES = 16
+_MUCH_EARLIER = timedelta(minutes=45)
+"""More than the difference between the window of an incident and that of its detailed metrics."""
 
 
 async def load_summary(unit: Unit, incident_id: IncidentId) -> TelemetrySummary | None:
@@ -67,10 +71,23 @@ def _combined(collected: str | None, queried: str | None) -> TelemetrySummary | 
 
 
 def _with_result(collected: Item, result: Item | None) -> Item:
-    """Return a query's result for an item that was collected too. It keeps what the diagnosis has found out."""
-    if result is None:
-        return collected
-    return result.updated({name: getattr(collected, name) for name in ("about", "began", "weight")})
+    """Return an item that was collected, with the plot of a query's result if that covers other times too."""
+    if collected.kind == "metric" and result is not None and result.kind == "metric":
+        return collected.updated({"trace": result.trace}) if _exceeds(result.trace, collected.trace) else collected
+    if collected.kind == "log" and result is not None and result.kind == "log":
+        is_wider = result.counts and collected.counts and _exceeds(result.counts, collected.counts)
+        fields = ("counts", "before", "since", "lines", "is_sampled")
+        return collected.updated({name: getattr(result, name) for name in fields}) if is_wider else collected
+    return collected
+
+
+def _exceeds(trace: MetricTrace, other: MetricTrace) -> bool:
+    """Return whether a trace begins well before another, or ends after it."""
+
+    def end(of: MetricTrace) -> float:
+        return of.start.timestamp() + of.interval_seconds * len(of.values)
+
+    return trace.start < other.start - _MUCH_EARLIER or end(trace) > end(other)
 
 
 def _name(incident_id: IncidentId) -> str:

@@ -18,6 +18,7 @@ from ...domain.texts.messages import some_of
 from ..ttl_cache import TtlCache
 from .alarm_definitions import Alarm
 from .columns import Column, Grid, combined, ratio_of
+from .console import statistics_link
 from .estate import Inventory
 from .inventory import InventoryCache
 from .listing import Lister, Listing, WantedStatistic
@@ -96,7 +97,10 @@ class CloudWatchMetrics:
         for number, column in _columns(wanted, found, grid, inventory).items():
             reading = wanted[number].reading
             filled = column.with_zeros().without_partial_count() if reading.rate else column
-            series[number] = filled.series(ServiceName(wanted[number].owner), reading.metric, reading.unit, source)
+            link = statistics_link(source, [wanted[number]])
+            series[number] = filled.series(
+                ServiceName(wanted[number].owner), reading.metric, reading.unit, source, link
+            )
         return series, list(self._partial(wanted, found))
 
     async def expression(self, alarm: Alarm, service: ServiceName, window: Window) -> MetricSeries | None:
@@ -279,9 +283,12 @@ def _series(
             metric: _preferred([(wanted[number], columns[number]) for number in numbers])
             for metric, numbers in by_metric.items()
         }
+        inputs = {ratio.metric: (*ratio.part, *ratio.whole) for ratio in readings.ratios if ratio.metric not in read}
         for metric, unit, column in _with_ratios(read, readings):
+            numbers = (number for name in inputs.get(metric, (metric,)) for number in by_metric.get(name, ()))
+            link = statistics_link(source, (wanted[number] for number in dict.fromkeys(numbers)))
             complete = column.without_partial_count() if unit == "per_second" else column
-            if not metric.startswith("_") and (series := complete.series(service, metric, unit, source)):
+            if not metric.startswith("_") and (series := complete.series(service, metric, unit, source, link)):
                 yield series
 
 

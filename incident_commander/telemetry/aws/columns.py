@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from ...domain.base import ServiceName
 from ...domain.metric_periods import MAX_DELAY_SECONDS
+from ...domain.source_links import CloudWatchLink
 from ...domain.telemetry import FloatArray, MetricSeries, Window
 from .readings import Combine, Ratio
 
@@ -136,14 +137,16 @@ class Column:
         may_still_arrive = (positions - previous) * self.grid.step <= self.period + MAX_DELAY_SECONDS
         return self.with_values(np.where(may_still_arrive, self.values[previous], np.nan))
 
-    def series(self, service: ServiceName, metric: str, unit: str, source: str) -> MetricSeries | None:
+    def series(
+        self, service: ServiceName, metric: str, unit: str, source: str, link: CloudWatchLink | None = None
+    ) -> MetricSeries | None:
         """Return the column as a series, or None if it has no samples."""
         is_sample = self.is_sample & np.isfinite(self.values)
         if not is_sample.any():
             return None
         reach = float(self.period) if self.period > self.grid.step else 0.0
         return MetricSeries(
-            service, metric, unit, self.grid.step_ends[is_sample], self.values[is_sample], source, reach
+            service, metric, unit, self.grid.step_ends[is_sample], self.values[is_sample], source, reach, link=link
         )
 
     @property

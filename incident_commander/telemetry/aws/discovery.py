@@ -9,6 +9,7 @@ import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import chain, islice, zip_longest
 
 import numpy as np
@@ -125,6 +126,7 @@ class CloudWatchDiscovery:
             owners = {WatchedStatistic(metric, "").owner for metric in watched.get(service, ()) if not metric.cluster}
             of_instances = _of_instances(known[service])[: MOST_METRICS // 2]
             others = _others(metrics, service, known[service], owners, inventory.names)
+            others.sort(key=partial(_search_rank, next(each for each in suspects if each.service == service)))
             room = MOST_METRICS - len(of_instances)
             is_partial = len(others) > room or not truncated.isdisjoint(own)
             selections.append(_Selection(service, own, of_instances, others[:room], is_partial))
@@ -191,6 +193,11 @@ def _others(
         if not owner or is_own or owner in owners:
             wanted.append(WantedStatistic(metric, definition_for(metric.metric_name), owner or service, -1))
     return sorted(wanted, key=lambda statistic: _priority(statistic.metric))
+
+
+def _search_rank(suspect: Suspect, statistic: WantedStatistic) -> int:
+    """Return a key that puts the metrics that a person searches for first."""
+    return -suspect.words_in(as_words(f"{statistic.metric.namespace}_{statistic.metric.metric_name}"))
 
 
 def _priority(metric: Metric) -> tuple[bool, bool, int, str]:

@@ -8,6 +8,7 @@ import asyncio
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from pydantic import BaseModel, Field
@@ -19,6 +20,7 @@ from ...domain.telemetry import Gap, Incomplete, LogRecord, Window, as_sample
 from ..log_parsing import search_words
 from ..log_parsing.lines import read_line
 from ..ttl_cache import TtlCache
+from .console import log_group_link
 from .inventory import KNOWN_SECONDS, InventoryCache
 from .log_groups import LogGroup, chosen
 from .minutes import WindowReader, time_or_none
@@ -218,7 +220,7 @@ class CloudWatchLogs(WindowReader[tuple[LogRecord, ...]]):
             )
             gaps.append(Gap(signal="logs", reason=reason, remedy="allow logs:StartQuery and logs:GetQueryResults"))
         records = [
-            read_line(each.message, at, group.writer(each.log_stream_name), source)
+            _line(each.message, at, group, each.log_stream_name, source)
             for each in answer.events
             if (at := time_or_none(each.timestamp / 1000)) is not None
         ]
@@ -239,7 +241,11 @@ def _record(row: Sequence["_Field"], groups: Mapping[str, LogGroup], source: str
         return None
     if group is None or not fields.get("@message"):
         return None
-    return read_line(fields["@message"], at, group.writer(fields.get("@logStream", "")), source)
+    return _line(fields["@message"], at, group, fields.get("@logStream", ""), source)
+
+
+def _line(message: str, at: datetime, group: LogGroup, stream: str, source: str) -> LogRecord:
+    return replace(read_line(message, at, group.writer(stream), source), link=log_group_link(source, group.name))
 
 
 class _Group(Camel):

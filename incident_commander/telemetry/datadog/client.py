@@ -4,6 +4,7 @@ https://docs.datadoghq.com/api/latest/metrics/ and https://docs.datadoghq.com/ap
 """
 
 import asyncio
+import re
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -21,6 +22,7 @@ from ..json_api import ApiError, RateLimitedApi, Remedies
 KEYS = "IC_DATADOG_API_KEY and IC_DATADOG_APP_KEY"
 REACH = "check the network, IC_DATADOG_SITE and IC_DATADOG_URL"
 PERMISSIONS = "metrics_read, timeseries_query and logs_read_data"
+_SITE = re.compile(r"api\.(?:(?P<region>[a-z0-9]+)\.)?(?P<domain>datadoghq\.(?:com|eu)|ddog-gov\.com)")
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -50,11 +52,17 @@ class QueriedSeries:
 
 
 class DatadogClient(RateLimitedApi):
-    """A client for the API of one Datadog organisation."""
+    """A client for the API of one Datadog organisation.
+
+    Attributes:
+        app_url: The address of the organisation's web app. It is empty if the API is reached through a proxy.
+    """
 
     def __init__(self, url: str, keys: Mapping[str, str], seconds: float, breaker: Breaker | None) -> None:
         name = f"Datadog {urlsplit(url).netloc.removeprefix('api.')}"
         remedies = Remedies(REACH, REACH, "restrict what is read with IC_DATADOG_ENV")
+        site = _SITE.fullmatch(urlsplit(url).netloc)
+        self.app_url = f"https://{site['region'] or 'app'}.{site['domain']}" if site else ""
         super().__init__(name, url, httpx.AsyncClient(headers=keys), remedies, seconds, breaker)
 
     async def active_metrics(self, since: int) -> frozenset[str]:

@@ -4,8 +4,10 @@ import asyncio
 import json
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 from ...domain.base import ServiceName
+from ...domain.source_links import DatadogLogsLink
 from ...domain.telemetry import Gap, LogRecord
 from ..fields import Fields, moment, pick, text
 from ..log_pages import A_PAGE, LogPages, Page
@@ -39,7 +41,8 @@ class DatadogLogs(LogPages[str]):
     def __init__(self, client: DatadogClient, env: str, now: Callable[[], float] = time.time) -> None:
         super().__init__(client.name, "set IC_DATADOG_ENV, or look at the others in Datadog's log explorer", now)
         self._client = client
-        self._query = f"env:{json.dumps(env)} {QUERY}" if env else QUERY
+        self._in_env = f"env:{json.dumps(env)} " if env else ""
+        self._query = self._in_env + QUERY
 
     async def _page(self, start: int, end: int, cursor: str | None) -> Page[str]:
         page = await self._client.logs(self._query, start, end, A_PAGE, cursor or "")
@@ -54,9 +57,14 @@ class DatadogLogs(LogPages[str]):
         return Page(records, page.cursor or None, tuple(gaps))
 
     def _records(self, events: Sequence[LogAttributes]) -> tuple[tuple[LogRecord, ...], int]:
-        read = [record_of(event, self.name) for event in events]
-        records = tuple(record for record in read if record is not None)
+        read = [(record_of(event, self.name), event) for event in events]
+        records = tuple(replace(record, link=self._link(event)) for record, event in read if record is not None)
         return records, len(read) - len(records)
+
+    def _link(self, event: LogAttributes) -> DatadogLogsLink | None:
+        tag, value = _service_tag(event)
+        address = self._client.app_url
+        return DatadogLogsLink(address, f"{self._in_env}{tag}:{json.dumps(value)}") if address else None
 
 
 def record_of(event: LogAttributes, source: str) -> LogRecord | None:
@@ -71,6 +79,11 @@ def record_of(event: LogAttributes, source: str) -> LogRecord | None:
 
 
 def _service(event: LogAttributes) -> ServiceName | None:
+    return ServiceName(_service_tag(event)[1][:256]) or None
+
+
+def _service_tag(event: LogAttributes) -> tuple[str, str]:
+    """Return the tag that identifies an event's service, with its value. Both are empty if there is none."""
     tags = dict(tag.partition(":")[::2] for tag in reversed(event.tags))
-    named = (event.service, *(tags.get(name) for name in _SERVICES), event.host)
-    return next((ServiceName(each.strip()[:256]) for each in named if each and each.strip()), None)
+    named = (("service", event.service), *((name, tags.get(name)) for name in _SERVICES), ("host", event.host))
+    return next(((tag, value.strip()) for tag, value in named if value and value.strip()), ("", ""))

@@ -14,6 +14,7 @@ import numpy as np
 
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
+from ...domain.source_links import DatadogMetricLink
 from ...domain.telemetry import Gap, Incomplete, MetricSeries, Window, from_epoch
 from ...domain.texts.messages import some_of
 from ..json_api import ApiError
@@ -21,7 +22,7 @@ from ..source import metric_gaps
 from ..ttl_cache import TtlCache
 from .client import DatadogClient, QueriedSeries
 from .readings import Choice, MetricDefinition, Readings, chosen
-from .series import by_service
+from .series import by_service, service_tags
 
 MOST_SERVICES = 2000
 """The maximum number of services for which a metric is read."""
@@ -135,16 +136,28 @@ class DatadogMetrics:
                     f"{MOST_SERVICES:,} are read"
                 )
                 gaps.append(Gap(signal="metrics", reason=reason, remedy="restrict it with IC_DATADOG_ENV"))
+            links = self._links(readings, answer)
             for service, (times, values, reach) in islice(found.items(), MOST_SERVICES):
                 inside = np.isfinite(values) & (times <= span.end)
                 if inside.any():
                     unit, name = readings[0].unit, self._client.name
                     times, values = times[inside], values[inside]
-                    series.append(MetricSeries(ServiceName(service), metric, unit, times, values, name, reach))
+                    link = links.get(service)
+                    series.append(
+                        MetricSeries(ServiceName(service), metric, unit, times, values, name, reach, link=link)
+                    )
         gaps += [*metric_gaps(failures), *self._left_out(choice)]
         if len(failures) == len(metrics):
             raise SourceUnavailable(*gaps)
         return Incomplete(series, gaps) if gaps else tuple(series)
+
+    def _links(self, readings: Sequence[MetricDefinition], answer: QueriedSeries) -> dict[str, DatadogMetricLink]:
+        """Return the link of each service. It shows the numerator of a ratio, and the mean for a percentile."""
+        address, in_env = self._client.app_url, "" if self._scope == "*" else f"{self._scope},"
+        return {
+            service: DatadogMetricLink(address, each.name, in_env + tag, "avg" if each.by.startswith("p") else each.by)
+            for service, (each, tag) in (service_tags(readings, answer) if address else {}).items()
+        }
 
     async def _ask(self, readings: Sequence[MetricDefinition], span: Span, deadline: float) -> QueriedSeries | ApiError:
         queries = [query for reading in readings for query in reading.queries(self._scope)]

@@ -43,6 +43,21 @@ def by_service(readings: Sequence[MetricDefinition], answer: QueriedSeries, step
     return {service: (answer.times + interval, _preferred(several), interval) for service, several in found.items()}
 
 
+def service_tags(
+    readings: Sequence[MetricDefinition], answer: QueriedSeries
+) -> dict[str, tuple[MetricDefinition, str]]:
+    """Return the first definition that has data for each service, and the tag that selects it, as `name:value`."""
+    of_query = [reading for reading in readings for _ in reading.queries("*")]
+    found: dict[str, tuple[MetricDefinition, str]] = {}
+    for group in sorted(
+        (each for each in answer.groups if 0 <= each.query < len(of_query)), key=lambda each: each.query
+    ):
+        reading = of_query[group.query]
+        if tag := next((name for name in reading.tags if group.tags.get(name)), ""):
+            found.setdefault(_service(reading.tags, group.tags), (reading, f"{tag}:{group.tags[tag]}"))
+    return found
+
+
 def _interval(times: FloatArray, step: int) -> float:
     """Return the length of an interval. Datadog omits empty intervals and may use longer ones than requested.
 

@@ -17,8 +17,10 @@ import numpy as np
 from pydantic import BaseModel, Field, JsonValue, ValidationError, model_validator
 
 from ...domain.breaker import Breaker
+from ...domain.source_links import PrometheusLink
 from ...domain.telemetry import FloatArray, Gap, Signal
 from ..json_api import A, ApiError, JsonApi, Parameters, Remedies, name_of
+from .naming import SERVICE, of_service
 from .selectors import with_unquoted_labels
 
 Warnings = tuple[str, ...]
@@ -90,6 +92,7 @@ class PrometheusClient(JsonApi):
         cloudwatch: Whether the server is CloudWatch, which supports only part of the API.
         is_saved: Whether the URL was entered in a form. Such a URL could point to any server, so errors do not quote
             responses.
+        has_pages: Whether the server has a graph page that links can lead to.
     """
 
     def __init__(
@@ -100,7 +103,9 @@ class PrometheusClient(JsonApi):
         breaker: Breaker | None,
         cloudwatch: bool,
         is_saved: bool,
+        has_pages: bool = False,
     ) -> None:
+        self._has_pages = has_pages
         self._is_saved = is_saved
         self._needs_unquoted_labels = False
         self.cloudwatch = cloudwatch
@@ -108,6 +113,14 @@ class PrometheusClient(JsonApi):
         smaller = "restrict what is read with IC_PROMETHEUS_MATCH or IC_PROMETHEUS_QUERIES"
         remedies = Remedies(self._advice.reach, self._advice.url, smaller)
         super().__init__(name_of("Prometheus", url), url, http, remedies, seconds, breaker)
+
+    def link(self, query: str, service: str = "") -> PrometheusLink | None:
+        """Return the link to a query, or None if the server has no pages. `service` selects one of its series."""
+        if not self._has_pages:
+            return None
+        if not service:
+            return PrometheusLink(self._url, query)
+        return PrometheusLink(self._url, query, f" and on ({SERVICE}) {of_service(service)}")
 
     async def scalar(self, query: str, at: float | None = None, seconds: float | None = None) -> Moment:
         """Evaluate a scalar expression now, or at the server time `at`. See `range` for `seconds`.

@@ -42,6 +42,8 @@ READ_SECONDS = 10.0
 
 _WANTED = 'le="",quantile="",__name__!~".+_(?:created|info)|ALERTS.*|scrape_s.+|promhttp_.+"'
 """Matchers that exclude histogram buckets, quantiles, constants and the size of the scrape."""
+_SEARCHED = 'le=""'
+"""The matcher for a person's search, which excludes only histogram buckets."""
 _EXPORTERS = '__name__=~".+_exporter_build_info"'
 _OF_PROCESS = ("go_", "process_")
 """The prefixes of metrics that describe an exporter's own process rather than the system that it monitors."""
@@ -59,7 +61,8 @@ class _Listing:
     Attributes:
         selectors: The selectors for the series to read.
         names: The names of the service's metrics. `instances` is the number of pods or targets that report them.
-        limits: The metrics that state the limit of another metric. They are read even if they are constant.
+        limits: The metrics that state the limit of another metric, or that a person searches for. They are read even
+            if they are constant.
     """
 
     owner: Owner
@@ -137,15 +140,17 @@ class Discovery:
     async def _list(self, suspect: Suspect, grid: Grid, server: Server) -> _Listing:
         owner = Owner(suspect, self._queries, server.naming, server.topology.former_names)
         selectors = [
-            f"{{{self._match},{claim.matchers},{kind}}}" for claim in owner.claims for kind in (_WANTED, _EXPORTERS)
+            f"{{{self._match},{claim.matchers},{kind}}}"
+            for claim in owner.claims
+            for kind in (_kinds_for(suspect), _EXPORTERS)
         ]
         listed, warnings = await self._client.series(selectors, grid.first, grid.last, MOST_LISTED)
         metadata = await self._metadata.get(None, lambda: metadata_of(self._client)) if listed else {}
-        return await asyncio.to_thread(self._planned, suspect.service, owner, listed, warnings, metadata)
+        return await asyncio.to_thread(self._planned, suspect, owner, listed, warnings, metadata)
 
     def _planned(
         self,
-        service: ServiceName,
+        suspect: Suspect,
         owner: Owner,
         listed: Sequence[Labels],
         warnings: Sequence[str],
@@ -153,30 +158,37 @@ class Discovery:
     ) -> _Listing:
         """Plan which of a service's metrics to read.
 
-        The metrics with the fewest series are chosen first, until the limits on series and queries are reached.
+        The metrics with the fewest series are chosen first, until the limits on series and queries are reached. If not
+        all can be read and a person searches for some of them, only those are chosen.
         """
         exporters = frozenset(target_of(each) for each in listed if each["__name__"].endswith("_exporter_build_info"))
         own = [each for each in listed if owner.owns(each) and not _of_exporter(each, exporters)]
         names = frozenset(each["__name__"] for each in own)
         sizes = Counter(each["__name__"] for each in listed)
         chosen, total = set(), 0
-        for name in sorted(names, key=lambda name: (sizes[name], name)):
-            if (total := total + sizes[name]) <= MOST_SERIES:
-                chosen.add(name)
+        ranked = sorted(names, key=lambda name: (-suspect.words_in(name), sizes[name], name))
+        searched = list(filter(suspect.words_in, ranked))
         is_whole = len(listed) <= MOST_SERIES
+        for name in searched if searched and not is_whole else ranked:
+            if total + sizes[name] <= MOST_SERIES:
+                chosen.add(name)
+                total += sizes[name]
+        limits = [name for name in sorted(chosen) if _is_limit(name, metadata)]
         batches = list(islice(_batches(owner.claims, own, chosen, is_whole), MOST_QUERIES))
         left = sorted(names.difference(*(read for _, read in batches)))
         gaps = list(partial_gaps("details", warnings)) if len(listed) < MOST_LISTED else []
         if left or len(listed) >= MOST_LISTED:
             which = f", so {some_of(left, _NAMED)} were not read" if left else ""
-            reason = f"{service} has {len(listed):,} series or more, and at most {MOST_SERIES:,} are read{which}"
+            reason = (
+                f"{suspect.service} has {len(listed):,} series or more, and at most {MOST_SERIES:,} are read{which}"
+            )
             gaps.append(Gap(signal="details", reason=reason, remedy=_NARROW))
         return _Listing(
             owner=owner,
-            selectors=tuple(f"{{{self._match},{matchers},{_WANTED}}}" for matchers, _ in batches),
+            selectors=tuple(f"{{{self._match},{matchers},{_kinds_for(suspect)}}}" for matchers, _ in batches),
             names=names,
             instances=len({instance_of(each) for each in own} - {""}),
-            limits=frozenset(next(_short([name for name in sorted(chosen) if _is_limit(name, metadata)]), ())),
+            limits=frozenset(next(_short([*searched, *limits]), ())),
             common=common_labels(own),
             exporters=exporters,
             gaps=tuple(gaps),
@@ -188,7 +200,9 @@ class Discovery:
         metadata = await self._metadata.get(None, lambda: metadata_of(self._client))
         answers = await asyncio.gather(*(self._changing(each, listing.limits, grid) for each in listing.selectors))
         raw = _own_series(answers, listing)
-        scraped = Scraped(service, self._client.name, metadata, listing.common, server.pace.ahead, listing.limits)
+        scraped = Scraped(
+            service, self._client.name, metadata, listing.common, server.pace.ahead, listing.limits, self._client.link
+        )
         found = await asyncio.to_thread(lambda: tuple(comparable(raw, grid, scraped)))
         partial = partial_gaps("details", (warning for answer in answers for warning in answer.warnings))
         return Details(discovered=found, gaps=tuple(dict.fromkeys((*listing.gaps, *partial))))
@@ -203,7 +217,9 @@ class Discovery:
         answers = await asyncio.gather(
             *(self._client.range(each, coarse.first, coarse.last, step) for each in listing.selectors)
         )
-        scraped = Scraped(service, self._client.name, metadata, listing.common, server.pace.ahead)
+        scraped = Scraped(
+            service, self._client.name, metadata, listing.common, server.pace.ahead, link=self._client.link
+        )
         found = await asyncio.to_thread(lambda: tuple(constants(_own_series(answers, listing), coarse, scraped)))
         known = {(each.metric, each.instance) for each in changing.discovered}
         return Details(constant=tuple(each for each in found if (each.metric, each.instance) not in known))
@@ -226,6 +242,10 @@ class Discovery:
             if error.down:
                 raise
             return await self._client.range(selector, grid.first, grid.last, grid.step)
+
+
+def _kinds_for(suspect: Suspect) -> str:
+    return _SEARCHED if suspect.metric_words else _WANTED
 
 
 def _own_series(answers: Sequence[RangeAnswer], listing: _Listing) -> list[RangeSeries]:

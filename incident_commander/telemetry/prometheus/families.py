@@ -2,17 +2,18 @@
 
 import json
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
 
 from ...domain.base import ServiceName
+from ...domain.source_links import PrometheusLink
 from ...domain.telemetry import FloatArray, MetricSeries
 from .client import Metadata, RangeSeries
 from .pace import Grid
 from .readings import INSTANCE_LABELS
-from .selectors import label_name, underscored
+from .selectors import label_name, matcher, selector, underscored
 from .spelling import classic_name, with_classic_labels
 
 RATE_SECONDS = 60.0
@@ -23,7 +24,8 @@ LONGEST_HELP = 300
 LONGEST_VALUE = 80
 """The maximum number of characters of a label value that are included in a series name."""
 
-_PLUMBING = frozenset(("__name__", *INSTANCE_LABELS, "id", "uid", "image", "image_id", "container_id", "metrics_path"))
+_UNSELECTED = frozenset(("__name__", "id", "uid", "image", "image_id", "container_id", "metrics_path"))
+_PLUMBING = _UNSELECTED.union(INSTANCE_LABELS)
 """The labels that only identify where a series was scraped, or that change with every restart."""
 UNITS = {
     "seconds": "seconds",
@@ -51,7 +53,8 @@ class Scraped:
         common: The labels that all series of a target share, keyed by target. These labels do not help to tell the
             series apart.
         ahead: How many seconds the server's clock is ahead of the local clock.
-        limits: The metrics that are returned even if they are constant.
+        limits: The metrics that are returned even if they are constant, or only track the passing of time.
+        link: Returns the link to a query.
     """
 
     service: ServiceName
@@ -60,6 +63,7 @@ class Scraped:
     common: Mapping[tuple[str, ...], frozenset[tuple[str, str]]]
     ahead: float
     limits: frozenset[str] = frozenset()
+    link: Callable[[str], PrometheusLink | None] = lambda query: None
 
 
 def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iterator[MetricSeries]:
@@ -69,7 +73,7 @@ def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iter
     """
     times = np.arange(grid.first, grid.last + grid.step / 2, grid.step)
     steps = max(2, math.ceil(RATE_SECONDS / grid.step))
-    rows = _rows(raw, times, scraped)
+    rows, selectors = _rows(raw, times, scraped)
     began = _first_samples(rows)
     measured = times.size - _repeated_points(rows, min(math.ceil(REPEATED_SECONDS / grid.step), times.size - 1))
 
@@ -83,18 +87,21 @@ def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iter
         family, _, end = name.rpartition("_")
         about = scraped.metadata.get(name)
         reach = steps * grid.step
+        query = f"rate({selectors[key]}[{reach:.0f}s])"
         if end == "sum" and (count := (f"{family}_count", labels, instance)) in rows:
             about, counted = scraped.metadata.get(family), rate(count)
             values = np.divide(rate(key), counted, out=np.full(times.size, np.nan), where=counted > 0)
             name, unit = f"{family}_mean", _unit(family, about)
+            query += f" / rate({selectors[count]}[{reach:.0f}s])"
         elif _is_counter(name, values, scraped.metadata):
             about = about or scraped.metadata.get(family)
             values = rate(key)
             unit = _rate_unit(name, about)
-        elif _is_clock(values, grid.step):
+        elif _is_clock(values, grid.step) and name not in scraped.limits:
             continue
         else:
             unit, reach = _unit(name, about), 0.0
+            query = selectors[key]
         known = np.isfinite(values)
         if _varies(values[known]) or name in scraped.limits:
             yield MetricSeries(
@@ -107,13 +114,14 @@ def comparable(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iter
                 reach=reach,
                 instance=instance,
                 help=about.help[:LONGEST_HELP] if about else "",
+                link=scraped.link(query),
             )
 
 
 def constants(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Iterator[MetricSeries]:
     """Yield the series that have the same value at every time of the grid. Such a counter has a rate of zero."""
     times = np.arange(grid.first, grid.last + grid.step / 2, grid.step)
-    rows = _rows(raw, times, scraped)
+    rows, selectors = _rows(raw, times, scraped)
     for (name, labels, instance), values in rows.items():
         family, _, end = name.rpartition("_")
         known, about = np.isfinite(values), scraped.metadata.get(name) or scraped.metadata.get(family)
@@ -134,6 +142,7 @@ def constants(raw: Sequence[RangeSeries], grid: Grid, scraped: Scraped) -> Itera
             source=scraped.source,
             instance=instance,
             help=about.help[:LONGEST_HELP] if about else "",
+            link=scraped.link(selectors[name, labels, instance]),
         )
 
 
@@ -157,12 +166,15 @@ def common_labels(listed: Sequence[Labels]) -> dict[tuple[str, ...], frozenset[t
     return common
 
 
-def _rows(raw: Sequence[RangeSeries], times: FloatArray, scraped: Scraped) -> dict[_Key, FloatArray]:
-    """Align each series to `times`, with NaN for missing samples.
+def _rows(
+    raw: Sequence[RangeSeries], times: FloatArray, scraped: Scraped
+) -> tuple[dict[_Key, FloatArray], dict[_Key, str]]:
+    """Align each series to `times`, with NaN for missing samples. Also return the selector of each.
 
     If a restart changes only labels such as the container ID, the series before and after the restart are joined.
     """
     rows: dict[_Key, FloatArray] = {}
+    selectors: dict[_Key, str] = {}
     for series in raw:
         common = scraped.common.get(target_of(series.labels), frozenset())
         own = ",".join(
@@ -173,7 +185,9 @@ def _rows(raw: Sequence[RangeSeries], times: FloatArray, scraped: Scraped) -> di
         key = (series.labels.get("__name__", ""), f"{{{own}}}" if own else "", instance_of(series.labels))
         row = rows.setdefault(key, np.full(times.size, np.nan))
         row[np.searchsorted(times, series.timestamps - 0.5).clip(max=times.size - 1)] = series.values
-    return rows
+        lasting = (matcher(name, "=", value) for name, value in series.labels.items() if name not in _UNSELECTED)
+        selectors[key] = selector(key[0], *lasting)
+    return rows, selectors
 
 
 def _first_samples(rows: Mapping[_Key, FloatArray]) -> dict[str, int]:

@@ -1,14 +1,13 @@
 """Reads the standard metrics separately for each instance of a few services."""
 
 import asyncio
-import json
 from collections.abc import Iterator, Sequence, Set
 
 from ...domain.base import ServiceName
 from ...domain.telemetry import Details, Gap, MetricSeries
 from .client import PrometheusClient, RangeSeries, partial_gaps
 from .metrics import Server, joined
-from .naming import SERVICE
+from .naming import SERVICE, of_service
 from .pace import Grid
 from .readings import INSTANCE, RANK, VERSION, MetricDefinition
 
@@ -37,16 +36,15 @@ async def read_instances(
         ApiError: A query failed.
     """
     readings = [each for each in server.readings if not each.query and _is_among(each, names)]
-    ranked = (
-        f'label_replace({each.promql(server.naming, by_instance=True)}, "{RANK}", "{rank}", "", "")'
-        for rank, each in enumerate(readings)
-    )
-    filled = (each.replace("$match", match).replace("$range", f"{grid.reach:g}s") for each in ranked)
-    wanted = " or ".join(
-        f'label_replace(vector(1), "{SERVICE}", {json.dumps(name.replace("$", "$$"), ensure_ascii=False)}, "", "")'
-        for name in services
-    )
-    queries = [f"({each}) and on ({SERVICE}) ({wanted})" for each in joined(filled)]
+    filled = {
+        each: each.promql(server.naming, by_instance=True)
+        .replace("$match", match)
+        .replace("$range", f"{grid.reach:g}s")
+        for each in readings
+    }
+    ranked = (f'label_replace({filled[each]}, "{RANK}", "{rank}", "", "")' for rank, each in enumerate(readings))
+    wanted = " or ".join(map(of_service, services))
+    queries = [f"({each}) and on ({SERVICE}) ({wanted})" for each in joined(ranked)]
     answers = await asyncio.gather(
         *(client.range(query, grid.first, grid.last, grid.step) for query in queries[:MOST_QUERIES])
     )
@@ -65,6 +63,7 @@ async def read_instances(
                 reach=grid.reach if any("$range" in part for part in reading.expressions) else 0.0,
                 instance=each.labels.get(INSTANCE) or each.labels[VERSION],
                 version=each.labels.get(VERSION, ""),
+                link=client.link(filled[reading], service),
             )
             for each in _oldest_and_newest(several)
         )

@@ -3,7 +3,7 @@
 import asyncio
 import re
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import islice
 from typing import NamedTuple
@@ -69,6 +69,7 @@ class _Query:
     """One query and the metric it returns.
 
     Attributes:
+        parts: The queries that `promql` combines, keyed by their rank, or by their metric if it is recorded.
         recorded: Whether the metric names are taken from the response.
         reach: The number of seconds that the query looks back for each sample.
     """
@@ -76,6 +77,7 @@ class _Query:
     metric: str
     unit: str
     promql: str
+    parts: Mapping[str, str]
     recorded: bool = False
     reach: float = 0.0
 
@@ -235,8 +237,8 @@ class PrometheusMetrics:
         naming = server.naming
         # A union would drop series that differ only in their names, so CloudWatch is asked for each on its own.
         for pattern in filter(None, server.recorded if self._client.cloudwatch else ["|".join(server.recorded)]):
-            selected = naming.named(f'{{$match,__name__=~"{pattern}"}}')
-            yield _Query("recorded", "", self._filled(f"avg by (__name__, {SERVICE}) ({selected})", grid, server), True)
+            parts = {name: self._recorded(name, grid, server) for name in pattern.split("|")}
+            yield _Query("recorded", "", self._recorded(pattern, grid, server), parts, recorded=True)
         readings: dict[str, list[MetricDefinition]] = {}
         for reading in server.readings:
             readings.setdefault(reading.metric, []).append(reading)
@@ -244,12 +246,14 @@ class PrometheusMetrics:
             reach = (
                 grid.reach if any("$range" in each for reading in of_metric for each in reading.expressions) else 0.0
             )
-            ranked = (
-                self._filled(f'label_replace({reading.promql(naming)}, "{RANK}", "{rank}", "", "")', grid, server)
-                for rank, reading in enumerate(of_metric)
-            )
+            parts = {str(rank): self._filled(each.promql(naming), grid, server) for rank, each in enumerate(of_metric)}
+            ranked = (f'label_replace({part}, "{RANK}", "{rank}", "", "")' for rank, part in parts.items())
             for promql in joined(ranked):
-                yield _Query(metric, of_metric[0].unit, promql, reach=reach)
+                yield _Query(metric, of_metric[0].unit, promql, parts, reach=reach)
+
+    def _recorded(self, pattern: str, grid: Grid, server: Server) -> str:
+        selected = server.naming.named(f'{{$match,__name__=~"{pattern}"}}')
+        return self._filled(f"avg by (__name__, {SERVICE}) ({selected})", grid, server)
 
     def _filled(self, promql: str, grid: Grid, server: Server) -> str:
         if self._client.cloudwatch:
@@ -281,6 +285,7 @@ class PrometheusMetrics:
                 values=several[0].values,
                 source=self._client.name,
                 reach=query.reach,
+                link=self._client.link(query.parts.get(several[0].labels.get(RANK, metric), query.promql), service),
             )
             for (metric, service), several in islice(found.items(), MOST_SERVICES)
         )

@@ -263,6 +263,11 @@ def relabelled(expression: str, name: str, label: Label) -> str:
     return _replaced(joined, name, name, f"(?-s:{condition}\n*(?:{label.take})){_REST}")
 
 
+def of_service(name: str) -> str:
+    """Return an expression with one series, which has only the label of a service."""
+    return f'label_replace(vector(1), "{SERVICE}", {json.dumps(name.replace("$", "$$"), ensure_ascii=False)}, "", "")'
+
+
 def first_value(expression: str, labels: Sequence[str], name: str) -> str:
     """Wrap an expression to copy the first non-empty label to the label `name`.
 

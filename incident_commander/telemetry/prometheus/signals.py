@@ -172,6 +172,7 @@ class PrometheusSignals:
                     source=self._client.name,
                     reach=reach,
                     instance=own.labels.get("pod") or own.labels.get("instance", ""),
+                    link=self._client.link(restricted(condition.value, self._match)),
                 ),
                 threshold=threshold,
                 direction=direction,

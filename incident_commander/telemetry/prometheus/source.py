@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from decimal import Decimal
 from functools import partial
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import httpx
 
@@ -102,7 +103,9 @@ class PrometheusSource(HttpSource):
         world = ",".join((f"{PRACTICE_RUN_LABEL}={json.dumps(at.run)}", *matchers_of(at.match)))
         signer = SigV4(signing) if signing else None
         http = httpx.AsyncClient(headers=headers, auth=user or signer)
-        self._client = PrometheusClient(url, http, seconds, breaker, cloudwatch, at.is_saved)
+        # Mimir and the hosted services have no pages. Their URLs have a path, which few other servers have.
+        has_pages = signing is None and not urlsplit(url).path.strip("/")
+        self._client = PrometheusClient(url, http, seconds, breaker, cloudwatch, at.is_saved, has_pages)
         self._match = world
         self._surveyor = Surveyor(self._client, queries, world)
         self._metrics = PrometheusMetrics(self._client, queries, world, surveyor=self._surveyor)

@@ -73,7 +73,7 @@ def jaeger_source(at: ServerAt, seconds: float = REQUEST_SECONDS, breaker: Break
         SourceMisconfigured: A setting is not valid.
     """
     client = client_of("Jaeger", at, seconds, breaker)
-    return TracesSource(client, JaegerReader(client))
+    return TracesSource(client, JaegerReader(client), jaeger_url=client.url)
 
 
 class TracesSource(HttpSource):
@@ -81,9 +81,13 @@ class TracesSource(HttpSource):
 
     Args:
         now: A function that returns the current time in Unix seconds. No data after that time is read.
+        jaeger_url: The address of Jaeger's pages, or an empty string for another kind of server.
     """
 
-    def __init__(self, client: TracesClient, reader: TraceReader, now: Callable[[], float] = time.time) -> None:
+    def __init__(
+        self, client: TracesClient, reader: TraceReader, now: Callable[[], float] = time.time, jaeger_url: str = ""
+    ) -> None:
+        self._jaeger_url = jaeger_url
         self._reader = reader
         self._now = now
         self._traces = TtlCache[tuple[int, int], tuple[Span, ...]](CACHED_SECONDS, most=2)
@@ -164,7 +168,7 @@ class TracesSource(HttpSource):
         gaps = reading.gaps(self._reader.name, signal)
         if gaps and not reading.found:
             raise SourceUnavailable(*gaps)
-        return await asyncio.to_thread(spans_of, reading.found.values(), self._reader.name), gaps
+        return await asyncio.to_thread(spans_of, reading.found.values(), self._reader.name, self._jaeger_url), gaps
 
     def _nothing(self, signal: Signal) -> Gap:
         return Gap(

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from ...domain.base import ServiceName
+from ...domain.source_links import JaegerLink
 from ...domain.telemetry import Service, ServiceKind, Span
 
 Call = tuple[ServiceName, ServiceName]
@@ -80,10 +81,13 @@ def known_attributes(pairs: Iterable[tuple[str, str]]) -> dict[str, str]:
     return found
 
 
-def spans_of(reported: Iterable[ReportedSpan], source: str) -> tuple[Span, ...]:
+def spans_of(reported: Iterable[ReportedSpan], source: str, jaeger_url: str = "") -> tuple[Span, ...]:
     """Return the spans in time order, without duplicates.
 
     A span is added for each call to a database, queue or host that reported no span of its own.
+
+    Args:
+        jaeger_url: The address of the Jaeger server that the spans link to, if they are from one.
     """
     every = {(each.trace_id, each.span_id): each for each in reported}
     answered = {
@@ -94,10 +98,11 @@ def spans_of(reported: Iterable[ReportedSpan], source: str) -> tuple[Span, ...]:
     }
     found: list[Span] = []
     for key, each in every.items():
-        found.append(_span(each, each.span_id, each.parent_id, each.service, source))
+        link = JaegerLink(jaeger_url, each.service) if jaeger_url else None
+        found.append(_span(each, each.span_id, each.parent_id, each.service, source, link))
         callee = _callee(each) if each.calls and key not in answered else None
         if callee is not None and callee != each.service:
-            found.append(_span(each, each.span_id + _CALLEE, each.span_id, callee, source))
+            found.append(_span(each, each.span_id + _CALLEE, each.span_id, callee, source, link))
     return tuple(sorted(found, key=lambda span: span.start))
 
 
@@ -111,7 +116,9 @@ def services_in(spans: Sequence[Span]) -> tuple[Service, ...]:
     return tuple(Service(name=name, kind=kind) for name, kind in kinds.items())
 
 
-def _span(of: ReportedSpan, span_id: str, parent_id: str | None, service: ServiceName, source: str) -> Span:
+def _span(
+    of: ReportedSpan, span_id: str, parent_id: str | None, service: ServiceName, source: str, link: JaegerLink | None
+) -> Span:
     return Span(
         trace_id=of.trace_id,
         span_id=span_id,
@@ -123,6 +130,7 @@ def _span(of: ReportedSpan, span_id: str, parent_id: str | None, service: Servic
         error=of.error,
         attributes=tuple(of.attributes.items()),
         source=source,
+        link=link,
     )
 
 

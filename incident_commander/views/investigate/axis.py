@@ -47,12 +47,16 @@ class Axis:
 
     @classmethod
     def of(cls, summary: TelemetrySummary, period: tuple[int, int] | None = None) -> Self:
-        """Return the part of a selected period for which there is telemetry. If there is none, return all the time."""
+        """Return the part of a selected period for which there is telemetry. If there is none, return all the time.
+
+        What a live query has read from before the window is shown only if its time is selected.
+        """
         start = summary.window.start.timestamp()
-        queried = (trace_of(item) for item in summary.items if item.id in summary.queried)
-        end = max(summary.window.end.timestamp(), start + MIN_SECONDS, *map(_end_of, filter(None, queried)))
-        if period and min(end, period[1]) - max(start, period[0]) >= MIN_SECONDS:
-            return cls(max(start, period[0]), min(end, period[1]), is_selected=True)
+        queried = list(filter(None, (trace_of(item) for item in summary.items if item.id in summary.queried)))
+        end = max(summary.window.end.timestamp(), start + MIN_SECONDS, *map(_end_of, queried))
+        earliest = min((start, *(each.start.timestamp() for each in queried)))
+        if period and min(end, period[1]) - max(earliest, period[0]) >= MIN_SECONDS:
+            return cls(max(earliest, period[0]), min(end, period[1]), is_selected=True)
         return cls(start, end)
 
     def percent(self, seconds: float) -> float:

@@ -11,6 +11,7 @@ from ...domain.base import utc_now
 from ...domain.pins import Pin
 from ...domain.telemetry_summary import TelemetrySummary
 from ..investigate.citations import opened_citation
+from ..investigate.source_query import source_query_view
 from ..investigate.tab import investigate_view
 from ..model.work import model_work
 from ..ops import OpsView
@@ -43,4 +44,5 @@ def _investigate(data: IncidentData, stored: TelemetrySummary, address: Address,
     tab = investigate_view(replace(data, summary=summary), replace(address, parameters=tuple(parameters.items())))
     if summary is not stored:
         tab = tab.updated({"notices": (*tab.notices, _PINNED_COPY)})
-    return OpsView(investigate=tab, citation=citation, model_work=model_work(data.record, utc_now()))
+    work = model_work(data.record, utc_now())
+    return OpsView(investigate=tab, citation=citation, model_work=work, source_query=source_query_view(data, address))

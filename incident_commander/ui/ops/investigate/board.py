@@ -13,6 +13,7 @@ from ..state import LiveState
 from .browser import Board, SearchField
 from .links import selection_link
 from .rows import item_row
+from .source_query import source_button, source_form
 
 _KEYS = "The arrow keys move the cursor. Hold Shift to mark a range, and press Enter to select it. Escape resets it."
 
@@ -29,8 +30,10 @@ def board() -> rx.Component:
         _axis(),
         rx.cond(view.alerts.rows, _lane("alerts", "Alert", view.alerts)),
         _lane("changes", "Changes", view.changes, markers),
-        _lane("metrics", "Metrics", view.metrics, _search("find", "Find a metric", "Find a metric by name")),
-        _lane("logs", "Logs", view.logs, _search("q", "Search the logs", "Search the logs: timeout db | refused")),
+        _lane("metrics", "Metrics", view.metrics, _search("metrics", "find", "Find a metric", "Find a metric by name")),
+        _lane(
+            "logs", "Logs", view.logs, _search("logs", "q", "Search the logs", "Search the logs: timeout db | refused")
+        ),
         rx.cond(view.facts.rows, _lane("facts", "Other findings", view.facts)),
         rx.el.p(
             rx.cond(about.source_kind != "", provenance(about.source_kind, about.source)),
@@ -91,14 +94,16 @@ def _marker(marker: Marker) -> rx.Component:
     )
 
 
-def _search(name: str, label: str, hint: str) -> rx.Component:
+def _search(signal: str, name: str, label: str, hint: str) -> rx.Component:
     field = SearchField.create(name=name, label=label, hint=hint, max_length=LONGEST)
-    return rx.el.div(icon("search"), field, class_name="search-field")
+    search = rx.el.div(icon("search"), field, class_name="search-field")
+    return rx.el.div(search, source_button(signal), class_name="lane-search")
 
 
 def _lane(name: str, title: str, lane: Lane, *controls: rx.Component) -> rx.Component:
     return rx.el.section(
         rx.el.header(rx.el.h2(title, id=f"lane-{name}-title"), *controls),
+        source_form(name) if name in ("metrics", "logs") else rx.fragment(),
         rx.el.ul(rx.foreach(lane.rows, item_row)),
         rx.el.p(lane.note, class_name="empty", role="status"),
         rx.cond(lane.more != "", selection_link(lane.more, href=lane.more_href, class_name="quiet-button lane-more")),

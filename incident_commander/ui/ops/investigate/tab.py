@@ -10,6 +10,7 @@ from .board import board
 from .clues import clues
 from .model_steps import cited_without_item, model_at_work
 from .service_map import service_map
+from .source_query import source_button, source_form
 
 
 def investigate() -> rx.Component:
@@ -69,6 +70,7 @@ def _nothing() -> rx.Component:
         rx.el.h2(view.nothing),
         rx.cond(view.nothing_detail != "", muted(view.nothing_detail)),
         explanation(LiveState.about.blind),
+        *(part for signal in ("metrics", "logs") for part in (source_button(signal), source_form(signal))),
         id="nothing-to-investigate",
         class_name="panel nothing",
     )

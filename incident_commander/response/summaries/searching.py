@@ -1,0 +1,123 @@
+"""Searches the telemetry of one service, and turns the matches into the items of a summary."""
+
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Literal
+
+from pydantic import Field
+
+from ...domain.base import ServiceName, Value
+from ...domain.telemetry import Gap, LogRecord, Observations, Window
+from ...domain.telemetry_summary import Item, LogItem, item_id
+from ...reasoning.investigation.log_groups import is_complaint
+from ...reasoning.investigation.matching import matches
+from ...reasoning.investigation.metric_lines import family_of, importance_of
+from ...reasoning.investigation.source_queries import MAX_RANGE_MINUTES
+from ...reasoning.investigation.telemetry_tools import in_turns
+from ...reasoning.masking import Masks
+from ...reasoning.summary.logs import log_items
+from ...reasoning.summary.metrics import metric_item
+from ...reasoning.summary.texts import shown
+
+MAX_FOUND_ITEMS = 12
+"""The number of plots or log patterns that one query adds to a summary."""
+MAX_SEARCH_LENGTH = 200
+_SERIES_PER_METRIC = 3
+"""The number of series that a metric gets before all other metrics have had their turn."""
+
+
+class LiveQuery(Value):
+    """A person's request to read more of a service's telemetry from its source.
+
+    Attributes:
+        search: The words to look for, where `a b|c` matches what has both a and b, or has c. It is never sent to a
+            source.
+        minutes: How long before the onset to begin, if that is earlier than the incident's usual window.
+    """
+
+    signal: Literal["logs", "metrics"]
+    service: str = Field(min_length=1, max_length=256)
+    search: str = Field(default="", max_length=MAX_SEARCH_LENGTH)
+    minutes: int = Field(default=0, ge=0, le=MAX_RANGE_MINUTES)
+
+    @property
+    def words(self) -> tuple[str, ...]:
+        """The words of the search, in lower case."""
+        return tuple(self.search.casefold().replace("|", " ").split())
+
+
+@dataclass(frozen=True, slots=True)
+class Found:
+    """The result of a live query.
+
+    Attributes:
+        window: The time range that was searched.
+        read, matched: The number of series or lines that were searched, and of those that match.
+        is_cut: Whether `items` holds only some of the matches.
+        has_only_errors: Whether the source returned no lines other than warnings and errors.
+        has_only_standard_metrics: Whether the source returned no other metrics of the service.
+        is_sampled: Whether the source has more lines than were searched, or may have.
+    """
+
+    items: tuple[Item, ...]
+    window: Window
+    read: int
+    matched: int
+    is_cut: bool
+    has_only_errors: bool = False
+    has_only_standard_metrics: bool = False
+    is_sampled: bool = False
+    gaps: tuple[Gap, ...] = ()
+
+
+def found_in(seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime) -> Found:
+    """Return what a query matches in the telemetry of a service."""
+    return (_logs if query.signal == "logs" else _metrics)(seen, service, query, onset)
+
+
+def _metrics(seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime) -> Found:
+    """Return the matching series. Those with exactly the given name come first, and then the largest changes."""
+    every = (*seen.metrics, *seen.discovered, *seen.instances, *seen.constant)
+    own = [each for each in every if each.service == service and each.values.size]
+    matching = [each for each in own if matches(query.search, f"{each.metric} {each.instance}")]
+    matching.sort(key=lambda each: (family_of(each)[1].casefold() not in query.words, -importance_of(each, onset)))
+    chosen = in_turns(matching, family_of, _SERIES_PER_METRIC)[:MAX_FOUND_ITEMS]
+    masks = Masks()
+    items = tuple(filter(None, (metric_item(each, onset, masks) for each in chosen)))
+    has_others = any(each.service == service for each in (*seen.discovered, *seen.constant))
+    return Found(
+        items=items,
+        window=seen.window,
+        read=len(own),
+        matched=len(matching),
+        is_cut=len(matching) > len(chosen),
+        has_only_standard_metrics=bool(own) and not has_others,
+    )
+
+
+def _logs(seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime) -> Found:
+    own = tuple(each for each in seen.logs if each.service == service)
+    matching = {id(each) for each in own if matches(query.search, _searched_text(each))}
+    patterns = log_items(replace(seen, logs=own), onset, is_wanted=lambda line: id(line) in matching)
+    return Found(
+        items=tuple(_of_search(each, query) for each in patterns[:MAX_FOUND_ITEMS]),
+        window=seen.window,
+        read=len(own),
+        matched=len(matching),
+        is_cut=len(patterns) > MAX_FOUND_ITEMS,
+        has_only_errors=bool(own) and all(map(is_complaint, own)),
+        is_sampled=any(each.is_sampled for each in own),
+    )
+
+
+def _searched_text(line: LogRecord) -> str:
+    return " ".join((line.level, line.message, *map("=".join, line.attributes)))
+
+
+def _of_search(item: LogItem, query: LiveQuery) -> LogItem:
+    """Tell an item that counts only some lines of a pattern from the item of the whole pattern."""
+    if matches(query.search, f"{item.level} {item.template}"):
+        return item
+    search = shown(query.search, Masks())
+    meaning = f"only the lines of {item.service} that match “{search}” are counted"
+    return item.updated({"id": item_id("search", item.id, search), "meaning": meaning})

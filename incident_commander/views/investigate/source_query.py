@@ -1,0 +1,94 @@
+"""Fills in the form for live queries, and describes their results."""
+
+from urllib.parse import urlencode
+
+from ...domain.base import Value
+from ...domain.texts import wording as text
+from ...response.summaries.searching import Found, LiveQuery
+from ..pages.address import Address
+from ..pages.incident_data import IncidentData
+from .selection import Selection
+
+_MAX_GAPS = 2
+
+
+class SourceQueryView(Value):
+    """The form for live queries.
+
+    Attributes:
+        is_offered: Whether the incident is real and open, and has a source to query.
+        services: The services that the form suggests. Any other known service can be typed.
+        service, log_search, metric_search: The values with which the form opens.
+    """
+
+    is_offered: bool = False
+    services: tuple[str, ...] = ()
+    service: str = ""
+    log_search: str = ""
+    metric_search: str = ""
+
+
+def source_query_view(data: IncidentData, address: Address) -> SourceQueryView:
+    """Return the form, filled in with the selected service and the searches of the address."""
+    incident, selection = data.record.incident, Selection.of(address)
+    if data.live is None or data.is_blind or incident.ended_at is not None or incident.risk is not None:
+        return SourceQueryView()
+    known = (each.name for each in (data.summary.services if data.summary else ()))
+    names = dict.fromkeys((*incident.services, *known))
+    services = tuple(name for name in names if address.within is None or name.lower() in address.within)
+    return SourceQueryView(
+        is_offered=True,
+        services=services,
+        service=selection.service or next(iter(services), ""),
+        log_search=selection.log_search,
+        metric_search=selection.metric_search,
+    )
+
+
+def result_query_string(query: LiveQuery, found: Found) -> str:
+    """Return the query string with which the tab shows what a query has found. It must have found something."""
+    parameters = {"tab": "investigate", "service": query.service}
+    if query.signal == "logs":
+        parameters |= {"q": query.search, "more": "logs"}
+    else:
+        parameters |= {"find": query.search, "metric": ",".join(each.id for each in found.items)}
+    if query.minutes:
+        parameters |= {"from": f"{found.window.start.timestamp():.0f}", "to": f"{found.window.end.timestamp():.0f}"}
+    parameters["item"] = found.items[0].id
+    return urlencode({name: value for name, value in parameters.items() if value}, safe=",")
+
+
+def result_text(query: LiveQuery, found: Found, *, may_read_all: bool) -> str:
+    """Say what a query has searched, what matched, and what it could not read.
+
+    Args:
+        may_read_all: Whether the person may read all services. The reason for a gap can name any of them.
+    """
+    gaps = [text.as_sentence(f"not everything could be read: {each.reason}") for each in found.gaps[:_MAX_GAPS]]
+    if gaps and not may_read_all:
+        gaps = ["Not everything could be read from the source."]
+    return text.paragraph(_matches(query, found), *_limits(query, found), *gaps)
+
+
+def _matches(query: LiveQuery, found: Found) -> str:
+    period = text.duration(found.window.seconds // 60 * 60)
+    if not found.read:
+        return f"No {query.signal} of {query.service} could be found for the {period} around the incident."
+    read = text.counted(found.read, "log line") if query.signal == "logs" else f"{found.read:,} series"
+    searched = f"Searched {read} of {query.service} over {period}"
+    if not query.search:
+        return f"{searched}."
+    if not found.matched:
+        return f"{searched}. Nothing matches “{query.search}”."
+    return f"{searched}, and found {found.matched:,} with “{query.search}”."
+
+
+def _limits(query: LiveQuery, found: Found) -> list[str]:
+    kind = "patterns" if query.signal == "logs" else "series"
+    limits = {
+        f"Only the first {len(found.items)} {kind} were added. Use more words to find the others.": found.is_cut,
+        "The source returned only warnings and errors.": found.has_only_errors,
+        "The source may have more lines than it returned.": found.is_sampled,
+        "The source returned only the standard metrics.": found.has_only_standard_metrics,
+    }
+    return [sentence for sentence, applies in limits.items() if applies]
