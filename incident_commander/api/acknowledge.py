@@ -26,7 +26,7 @@ from ..response.manual import NotPossible
 from ..response.people.permission import Permission
 from ..store import UnknownIncident
 from ..views.card.approval import KILL_SWITCH_IS_ON, approval_refusal
-from ..views.card.choices import Choice, offer_for
+from ..views.card.choices import Choice, incident_link, offer_for
 from ..views.card.content import summary_of
 from ..views.card.html import approval_page, card_page, card_policy, refusal_page
 from ..views.operator import ApprovalRow, approval_rows
@@ -60,8 +60,7 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         upcoming = None if share.holder else await upcoming_page(database, routing, incident_id, person)
         may_read, may_quote = _may_read(reader, incident), _may_quote_model(notifications, reader, person)
         summary = await summary_of(database, incident, upcoming, may_read=may_read, may_quote_model=may_quote)
-        investigate = Choice("Investigate", f"{url}?tab=investigate")
-        onward: tuple[Choice, ...] = (investigate if summary.needs_investigation else Choice("Open incident", url),)
+        onward: tuple[Choice, ...] = (incident_link(summary, url),)
         options, refusal = await _to_approve(services, permission.identity.accounts, incident, reader, person)
         summary = replace(summary, approval_refusal=refusal)
         if options:

@@ -6,7 +6,7 @@ from typing import Literal
 from ...domain.incident import Incident
 from ...domain.texts.messages import some_of
 from ...paging.decisions.teams import Share
-from .content import MOST_NAMES
+from .content import MOST_NAMES, Summary
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,6 +25,13 @@ class Offer:
     state: str
     choices: tuple[Choice, ...]
     is_done: bool = False
+
+
+def incident_link(summary: Summary, incident_url: str) -> Choice:
+    """Return the link to the incident's page. It opens the Investigate tab while the cause is unknown."""
+    if summary.needs_investigation:
+        return Choice("Investigate", f"{incident_url}?tab=investigate")
+    return Choice("Open incident", incident_url)
 
 
 def offer_for(
