@@ -7,9 +7,10 @@ of them, and they are sent to worker processes.
 import hashlib
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from datetime import UTC, datetime
 from itertools import groupby
+from operator import attrgetter
 from typing import Literal, Self, TypeVar
 
 import numpy as np
@@ -170,6 +171,13 @@ class LogRecord:
     source: str = ""
     is_sampled: bool = field(default=False, compare=False)
     link: LogsLink | None = field(default=None, compare=False)
+
+    def __reduce__(self) -> tuple[type["LogRecord"], tuple[object, ...]]:
+        """Pickle several times faster than a dataclass does. The server pickles every line for each worker call."""
+        return LogRecord, _fields_of_line(self)
+
+
+_fields_of_line = attrgetter(*(each.name for each in fields(LogRecord)))
 
 
 def as_sample(records: Iterable[LogRecord]) -> list[LogRecord]:
@@ -554,8 +562,8 @@ class Topology(Value):
         """Accept `is_partial`, with which version 0.4 said that the calls of no service are known."""
         if not isinstance(data, dict) or "is_partial" not in data:
             return data
-        fields = {key: value for key, value in data.items() if key != "is_partial"}
-        return dict(cls.model_validate(fields).with_unknown_calls()) if data["is_partial"] else fields
+        others = {key: value for key, value in data.items() if key != "is_partial"}
+        return dict(cls.model_validate(others).with_unknown_calls()) if data["is_partial"] else others
 
     @property
     def is_partial(self) -> bool:

@@ -34,6 +34,7 @@ _IN_HELP_ORDER = (
     simulated.robustness,
     simulated.calibration,
     server.viewers,
+    server.investigate,
     server.chaos,
     server.speed,
     timings.diagnose,

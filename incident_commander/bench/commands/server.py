@@ -143,6 +143,21 @@ def viewers(
     print_figures(figures, as_json)
 
 
+def investigate(
+    series: Annotated[int, typer.Option(min=100, max=200_000, help="How many series Prometheus has.")] = 50_000,
+    lines: Annotated[int, typer.Option(min=10_000, max=5_000_000, help="How many lines the logs have.")] = 1_000_000,
+    as_json: Json = False,
+) -> None:
+    """Measure how fast the Investigate tab opens with much telemetry, and what summarising that telemetry delays."""
+    from ..chaos.servers import NotInstalled
+    from ..investigate import investigate_figures
+
+    try:
+        print_figures(investigate_figures(series, lines), as_json)
+    except NotInstalled as error:
+        raise typer.BadParameter(f"Prometheus was not found; {error}") from error
+
+
 def chaos(
     only: Annotated[list[str] | None, typer.Option(help="Inject only this fault. Can be repeated.")] = None,
     short: Annotated[

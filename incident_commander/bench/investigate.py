@@ -1,0 +1,195 @@
+"""Measures the Investigate tab with very much telemetry: how fast it opens, and what making its summary delays.
+
+A real server reads a real Prometheus and log files, so their limits apply. The summary is then also made of all the
+telemetry, as if no source had a limit.
+"""
+
+import asyncio
+import secrets
+import shutil
+import tempfile
+import time
+from collections.abc import Awaitable, Callable, Iterator
+from itertools import cycle
+from pathlib import Path
+
+import httpx
+
+from ..agents.case import Case
+from ..domain.base import IncidentId, utc_now
+from ..domain.settings import Settings
+from ..domain.telemetry_summary import TelemetrySummary
+from ..operating.keys import database_of
+from ..response.summaries.storage import load_collected
+from ..response.summaries.summariser import Summariser
+from ..store import Database
+from .chaos import servers
+from .figures import Figure, figure, sample_lag
+from .large_window import FAILING, LargeWindow
+from .prometheus import prometheus_with
+from .served import served
+
+_GIVE_UP_SECONDS = 900.0
+_LOOK_SECONDS, _TEST_PAGES_APART_SECONDS = 0.05, 0.5
+_CHANNELS = tuple(f"probe-{number}" for number in range(200))
+"""The channels that get the test pages in turn, because each accepts only a few."""
+_IDLE_SAMPLES, _OPENINGS = 10, 5
+
+
+def investigate_figures(series: int, lines: int) -> list[Figure]:
+    """Measure with this many series and log lines in an incident's window. Raises NotInstalled without Prometheus."""
+    telemetry, token = LargeWindow(series, lines, utc_now()), secrets.token_hex(24)
+    pages: list[bytes] = []
+    data_dirs: list[Path] = []
+    with (
+        tempfile.TemporaryDirectory(prefix="incident-commander-bench-") as name,
+        prometheus_with(Path(name), telemetry.open_metrics()) as prometheus,
+        servers.receiver(pages) as pager,
+        servers.receiver([]) as probes,
+    ):
+        routes = Path(name, "notify.toml")
+        channels = "".join(f'channels.{each} = "json://127.0.0.1:{probes}/{each}"\n' for each in _CHANNELS)
+        routes.write_text(f'people.ana.notify = "json://127.0.0.1:{pager}"\n{channels}routes = [{{ notify = "ana" }}]')
+        settings = {
+            "IC_PROMETHEUS_URL": prometheus,
+            "IC_TOPOLOGY_FILE": str(telemetry.write_logs(Path(name))),
+            "IC_NOTIFY_FILE": str(routes),
+            "IC_OPERATOR_TOKEN": token,
+            "IC_RISK_SCAN_MINUTES": "0",
+        }
+        with served(data_dirs.append, settings=settings) as product:
+            database = database_of(Settings(data_dir=data_dirs[0], database_url=""))
+            incident, figures = asyncio.run(_on_server(product.url, token, database, telemetry, pages))
+            figures.insert(0, _opening(f"{product.url}/ops/incidents/{incident}?tab=investigate"))
+            product.group.stop()
+            return [*figures, *asyncio.run(_without_limits(database, incident, telemetry))]
+
+
+async def _on_server(
+    url: str, token: str, database: Database, telemetry: LargeWindow, pages: list[bytes]
+) -> tuple[IncidentId, list[Figure]]:
+    headers = {"Authorization": f"Bearer {token}", "Incident-Commander-Operator": "bench"}
+    await database.open()
+    async with httpx.AsyncClient(base_url=url, headers=headers, timeout=_GIVE_UP_SECONDS) as client:
+        channels = cycle(_CHANNELS)
+        idle = [await _test_page(client, channels) for _ in range(_IDLE_SAMPLES)]
+        labels = {"alertname": "HighErrorRatio", "service": FAILING, "severity": "critical"}
+        alert = {"status": "firing", "labels": labels, "startsAt": telemetry.onset.isoformat()}
+        began = time.monotonic()
+        answer = (await client.post("/api/alerts/alertmanager", json={"alerts": [alert]})).raise_for_status()
+        incident = IncidentId(answer.json()["outcomes"][0]["incident_id"])
+        paged = asyncio.create_task(_time_of_page(pages))
+        await _diagnosed(database, incident)
+        diagnosed = time.monotonic()
+        answers: list[float] = []
+        tests: list[float] = []
+        probes = (
+            asyncio.create_task(_repeat(lambda: _milliseconds(client.get("/health/live")), _LOOK_SECONDS, answers)),
+            asyncio.create_task(_repeat(lambda: _test_page(client, channels), _TEST_PAGES_APART_SECONDS, tests)),
+        )
+        summary, summarised = await _summary(database, incident, None), time.monotonic()
+        for probe in probes:
+            probe.cancel()
+        first_page = await paged - began
+    await database.close()
+    return incident, [
+        figure("alert to first page", "value", [first_page], "s", None, "it waits for the investigation"),
+        figure("alert to diagnosis", "value", [diagnosed - began], "s"),
+        figure("diagnosis to summary", "value", [summarised - diagnosed], "s", None, _size(summary)),
+        figure("a test page on the idle server", "median", idle, "ms"),
+        figure("a test page meanwhile", "median", tests, "ms", 1000, f"at most {max(tests, default=0):.0f} ms"),
+        figure("a request meanwhile", "p99", answers, "ms", 250, f"at most {max(answers, default=0):.0f} ms"),
+    ]
+
+
+async def _without_limits(database: Database, incident_id: IncidentId, telemetry: LargeWindow) -> list[Figure]:
+    """Have the server's summariser summarise all the telemetry, and measure the delays of its event loop."""
+    await database.open()
+    async with database.read() as unit:
+        incident, alerts = await unit.incidents.get(incident_id), await unit.alerts.of_incident(incident_id)
+        earlier = await load_collected(unit, incident_id)
+    case = Case(incident, alerts, telemetry.observations(), None, telemetry.end)
+    summariser = Summariser(database)
+    lags: list[float] = []
+    tasks = [asyncio.create_task(summariser.run()), asyncio.create_task(sample_lag(lags))]
+    await asyncio.sleep(0)
+    began = time.monotonic()
+    summariser.request(case, None)
+    summary = await _summary(database, incident_id, earlier)
+    seconds = time.monotonic() - began
+    for task in tasks:
+        task.cancel()
+    await asyncio.wait(tasks)
+    await database.close()
+    return [
+        figure("without the sources' limits: summary", "value", [seconds], "s", None, _size(summary)),
+        figure("without the sources' limits: event loop lag", "p99", lags, "ms", 250, f"at most {max(lags):.0f} ms"),
+    ]
+
+
+def _opening(url: str) -> Figure:
+    """Measure how long a new browser tab takes to show a plot and a log pattern."""
+    name, seconds = "the Investigate tab opens", []
+    chromium = shutil.which("chromium") or shutil.which("chromium-headless-shell")
+    if chromium is None:
+        return figure(name, "median", [], "s", 2, "chromium is not installed")
+    from playwright.sync_api import sync_playwright
+
+    is_shown = "document.querySelector('#lane-metrics li') && document.querySelector('#lane-logs li')"
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=chromium, args=["--disable-gpu"])
+        for _ in range(_OPENINGS):
+            with browser.new_page() as page:
+                page.goto(url, wait_until="commit")
+                seconds.append(page.wait_for_function(f"{is_shown} && performance.now()").json_value() / 1000)
+    return figure(name, "median", seconds, "s", 2, "Chromium with an empty cache, on the same machine")
+
+
+async def _time_of_page(pages: list[bytes]) -> float:
+    async with asyncio.timeout(_GIVE_UP_SECONDS):
+        while not any(FAILING.encode() in each for each in pages):  # noqa: ASYNC110 - another thread receives them
+            await asyncio.sleep(_LOOK_SECONDS)
+    return time.monotonic()
+
+
+async def _diagnosed(database: Database, incident: IncidentId) -> None:
+    async with asyncio.timeout(_GIVE_UP_SECONDS):
+        while True:
+            async with database.read() as unit:
+                if await unit.ledger.newest_of(incident, ("diagnosis.made",), 1):
+                    return
+            await asyncio.sleep(_LOOK_SECONDS)
+
+
+async def _summary(database: Database, incident: IncidentId, earlier: TelemetrySummary | None) -> TelemetrySummary:
+    """Wait for a summary other than `earlier`."""
+    async with asyncio.timeout(_GIVE_UP_SECONDS):
+        while True:
+            async with database.read() as unit:
+                summary = await load_collected(unit, incident)
+            if summary is not None and summary is not earlier:
+                return summary
+            await asyncio.sleep(_LOOK_SECONDS)
+
+
+def _size(summary: TelemetrySummary) -> str:
+    clue = summary.item(summary.clues[0]) if summary.clues else None
+    first = "the first clue is right" if clue and clue.service == FAILING else "THE FIRST CLUE IS WRONG"
+    kilobytes = len(summary.model_dump_json()) / 1000
+    return f"{summary.series_read:,} series and {summary.lines_read:,} lines in {kilobytes:.0f} kB; {first}"
+
+
+async def _test_page(client: httpx.AsyncClient, channels: Iterator[str]) -> float:
+    return await _milliseconds(client.post("/api/notify/test", json={"name": next(channels)}))
+
+
+async def _milliseconds(request: Awaitable[httpx.Response]) -> float:
+    began = time.perf_counter()
+    (await request).raise_for_status()
+    return (time.perf_counter() - began) * 1000
+
+
+async def _repeat(measure: Callable[[], Awaitable[float]], apart_seconds: float, samples: list[float]) -> None:
+    while True:
+        samples.append(await measure())
+        await asyncio.sleep(apart_seconds)
