@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Sequence
+from itertools import count
 from typing import Literal
 
 import numpy as np
@@ -20,8 +21,8 @@ _MINUTES = (1, 2, 5, 10, 15, 20, 30, 60, 120, 240, 480, 1440)
 _NO_SPAN = 1e-300
 """Ranges smaller than this are treated as a single value, since no tick step can be computed for them."""
 _MOST_TICKS = 7
-_MARK_ROOM = 18.0
-"""The width that the label of a mark needs, as a percentage of the chart's width."""
+_LETTER_WIDTH_PERCENT = 3.0
+"""The width of a letter in a mark's label, as a percentage of the narrowest plot that shows labels: 7 of 230 pixels."""
 
 
 class Series(Value):
@@ -77,12 +78,15 @@ class ChartView(Value):
         name: The prefix of the chart's element IDs.
         summary: A description of the chart for screen readers.
         axis: The name of the horizontal axis, used as the heading of the table's first column.
+        lowest, highest: The extreme values of the first curve, as text. They are empty if it has no values.
     """
 
     name: str = "chart"
     title: str = ""
     summary: str = ""
     axis: str = "After"
+    lowest: str = ""
+    highest: str = ""
     curves: tuple[Curve, ...] = ()
     bands: tuple[Curve, ...] = ()
     time_ticks: tuple[Tick, ...] = ()
@@ -120,7 +124,10 @@ def draw(
     ticks = value_ticks(low, max([*known, least_top] if from_zero else known, default=least_top))
     bottom, top = ticks[0], ticks[-1]
     band = (_band(usual, unit, bottom, top),) if usual else ()
+    plotted = [value for each in series[:1] for value in each.values if value is not None]
     return ChartView(
+        lowest=text.quantity(min(plotted), unit) if plotted else "",
+        highest=text.quantity(max(plotted), unit) if plotted else "",
         bands=band,
         name=name,
         title=title,
@@ -211,10 +218,16 @@ def _kept(x: FloatArray, y: FloatArray) -> list[int]:
 def _marks(marks: Sequence[tuple[float, str, Tone]], seconds: float) -> tuple[Mark, ...]:
     placed: list[Mark] = []
     for at, words, tone in sorted((mark for mark in marks if 0 <= mark[0] <= seconds), key=lambda mark: mark[0]):
-        place = _percent(at, seconds)
-        close = placed and place - placed[-1].at < _MARK_ROOM
-        placed.append(Mark(at=place, text=words, tone=tone, row=placed[-1].row + 1 if close else 0))
+        mark = Mark(at=_percent(at, seconds), text=words, tone=tone)
+        taken = {each.row for each in placed if _may_overlap(each, mark)}
+        placed.append(mark.updated({"row": next(row for row in count() if row not in taken)}))
     return tuple(placed)
+
+
+def _may_overlap(first: Mark, second: Mark) -> bool:
+    """Return whether two labels could touch in one row. A stylesheet may put the labels on either side of the marks."""
+    letters = max(len(first.text), len(second.text)) + 1
+    return abs(first.at - second.at) < letters * _LETTER_WIDTH_PERCENT
 
 
 def _row(series: Sequence[Series], at: float, interval: float, unit: str) -> Row:

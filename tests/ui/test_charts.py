@@ -53,6 +53,13 @@ def test_moments_outside_of_the_time_drawn_are_left_out() -> None:
     assert [(mark.text, mark.at) for mark in view.marks] == [("in", 50.0)]
 
 
+def test_labels_that_could_touch_are_in_different_rows() -> None:
+    series = [Series(name="a", tone="ours", values=(0.0,) * 101)]
+    marks = [(10, "configuration", "plain"), (20, "deploy", "plain"), (45, "alert", "plain"), (90, "action", "ours")]
+    view = draw("c", "", "", series, interval_seconds=1, unit="", marks=marks)
+    assert [mark.row for mark in view.marks] == [0, 1, 1, 0]
+
+
 @pytest.mark.parametrize("values", [(), (0.0,), (0.0, 0.0, 0.0), (None, None), (3.0, 3.0), (5e-324,)])
 def test_a_chart_with_almost_no_data_is_still_drawn(values: tuple[float | None, ...]) -> None:
     view = drawn(values)

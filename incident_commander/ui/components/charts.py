@@ -147,8 +147,7 @@ def _mark(mark: Mark) -> rx.Component:
         rx.el.span(mark.text, class_name="chart-mark-text"),
         class_name="chart-mark",
         data_tone=mark.tone,
-        data_row=mark.row,
-        style={"left": f"{mark.at}%"},
+        style={"left": f"{mark.at}%", "--row": f"{mark.row}"},
     )
 
 
