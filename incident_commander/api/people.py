@@ -25,6 +25,8 @@ from ..response.people.hints import hint
 from ..response.stage_context import load_record
 from ..store import Database
 from ..store.manual_changes import NotPossible
+from ..views.reports.peaks import stored_postmortem
+from ..views.reports.postmortems import load_with_figure
 from .body import M, body_of, read_as
 from .incidents import IncidentKey
 from .operators import Acting, entitlement_of, incident_refusals
@@ -70,8 +72,8 @@ def people_router(services: ApiServices) -> APIRouter:
 
     @router.get(f"{_INCIDENT}/postmortem", summary="The postmortem in Markdown")
     async def postmortem(incident_id: IncidentKey) -> Postmortem:
-        record = await load_record(database, IncidentId(incident_id))
-        return Postmortem(markdown=record.postmortem, revision=len(record.of_kind("postmortem.edited")))
+        record, figure = await load_with_figure(database, IncidentId(incident_id))
+        return Postmortem(markdown=stored_postmortem(record, figure), revision=len(record.of_kind("postmortem.edited")))
 
     @router.post(
         f"{_INCIDENT}/orders",

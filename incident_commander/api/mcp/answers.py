@@ -13,6 +13,8 @@ from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import disagreement_text, headline_text
 from ...domain.texts.titles import diagnosis_quotations, diagnosis_title
 from ...views.model.opinion import OpinionView
+from ...views.reports.figure import Figure
+from ...views.reports.peaks import stored_postmortem
 
 _NOTES = 20
 
@@ -70,8 +72,8 @@ class Explanation(Value):
     model_opinion: OpinionView | None = None
 
 
-def explanation_of(record: IncidentRecord) -> Explanation:
-    """Explain an incident based on what is known so far."""
+def explanation_of(record: IncidentRecord, figure: Figure | None = None) -> Explanation:
+    """Explain an incident based on what is known so far. `figure` is the figure of its postmortem."""
     diagnosis = record.diagnosis or Diagnosis(verdict="inconclusive")
     leading = diagnosis.hypotheses[:1]
     opinion = record.model_opinion
@@ -99,7 +101,7 @@ def explanation_of(record: IncidentRecord) -> Explanation:
         chosen_plan=text.plan_text(record.chosen) if record.chosen else "",
         actions_taken=[text.action_text(action) for action in record.actions_taken],
         notes=[f"{event.actor}: {event.payload['text']}" for event in record.of_kind("incident.noted")[-_NOTES:]],
-        postmortem=record.postmortem,
+        postmortem=stored_postmortem(record, figure),
         suggested_by_the_model=standing.suggestions if standing else (),
         model_headline=headline_text(opinion),
         model_disagreement=disagreement_text(opinion),

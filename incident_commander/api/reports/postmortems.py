@@ -43,7 +43,7 @@ def postmortems_router(database: Database, status: StatusFile | None) -> APIRout
         within = request.user.rights.within("read")
         visible = record_within(record, within, is_signed_in=request.user.is_signed_in)
         pins = await pins_of(database, IncidentId(incident_id), within)
-        shown = postmortem_of(visible, audience, status, version, pins)
+        shown = postmortem_of(visible, audience, status, version, pins, figure)
         name = "public-postmortem" if audience == "public" else f"{incident_id}-postmortem"
         return await download(shown.markdown, name, format, None if audience == "public" else figure)
 

@@ -31,7 +31,7 @@ def postmortem(
     with exit_on(UnknownIncident, NotPossible):
         record, figure = on_database("no postmortem was written", lambda database: load_with_figure(database, key))
         pins = on_database("no postmortem was written", lambda database: pins_of(database, key, None))
-        shown = postmortem_of(record, "public" if public else "internal", status, version, pins)
+        shown = postmortem_of(record, "public" if public else "internal", status, version, pins, figure)
     if not versions:
         write_report(shown.markdown, out, None if public else figure)
         return

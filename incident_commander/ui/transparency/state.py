@@ -25,6 +25,7 @@ from ...views.recording.services import ServicesView, services_view
 from ...views.recording.summary import HeadView, head_view, services_text, status_text
 from ...views.recording.tampering import TAMPERINGS, NothingToTamper
 from ...views.reports.figure import Figure, figure_of
+from ...views.reports.peaks import with_plotted_peak
 from ..components.charts import ChartView
 from ..demo.view import label
 from ..services import NotRunning, recordings
@@ -213,10 +214,11 @@ class TransparencyState(rx.State):
             case "communication":
                 view = communication_view(recording)
                 self.communication = view.model_copy(update={"postmortem": ""})
-                self.postmortem, self.postmortem_after = as_html_around_figure(view.postmortem, folded=True)
                 if recording.record is not None:
                     data = IncidentData.of_recording(name, recording)
                     self.figure = figure_of(data.record, data.snapshot) or Figure()
+                markdown = with_plotted_peak(view.postmortem, self.figure)
+                self.postmortem, self.postmortem_after = as_html_around_figure(markdown, folded=True)
             case "services":
                 self.services = await asyncio.to_thread(services_view, recording)
             case "analytics":

@@ -26,16 +26,16 @@ def postmortem_view(
     if address.incident.startswith(BACKTEST):
         return PostmortemView(note="A backtest only replays an incident, so it has no postmortem.")
     audience: Audience = "public" if address.get("audience") == "public" else "internal"
+    figure = figure_of(record, snapshot) if audience == "internal" else None
+    number = int(asked) if (asked := address.get("version")) else None
     try:
-        number = int(asked) if (asked := address.get("version")) else None
-        shown = postmortem_of(record, audience, status, number, pins)
+        shown = postmortem_of(record, audience, status, number, pins, figure)
     except NotPossible:
-        shown = postmortem_of(record, audience, status, pins=pins)
+        shown = postmortem_of(record, audience, status, pins=pins, figure=figure)
     is_edited = shown.number > 0 and bool(shown.versions[shown.number - 1].markdown)
     keeps_zone = is_edited or audience == "public"
     markdown = shown.markdown if keeps_zone else postmortem_in_reader_zone(shown.markdown, record)
     before, after = as_html_around_figure(markdown, folded=True)
-    figure = figure_of(record, snapshot) if audience == "internal" else None
     return PostmortemView(
         audience=audience,
         source=shown.source,

@@ -4,13 +4,14 @@ The figure shows the most informative metric. If no metric was stored, it shows 
 """
 
 from collections.abc import Sequence
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 from ...agents.alert_history import Firing, firings
 from ...domain.base import Value
 from ...domain.record import IncidentRecord
-from ...domain.telemetry import Snapshot
+from ...domain.telemetry import MetricTrace, Snapshot
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local, local_time, zone_name
 from ...domain.texts.wording import one_line
 from ...domain.times import incident_times
 from ..charts import ChartView, Tick
@@ -41,10 +42,11 @@ class Lane(Value):
 class Figure(Value):
     """A postmortem's figure, which is either a `chart` or `lanes` with `ticks`.
 
-    An empty title means that there is no figure.
+    An empty title means that there is no figure. `metric` is the plotted metric, as the evidence refers to it.
     """
 
     title: str = ""
+    metric: str = ""
     chart: ChartView = ChartView()
     lanes: tuple[Lane, ...] = ()
     ticks: tuple[Tick, ...] = ()
@@ -52,8 +54,9 @@ class Figure(Value):
 
 def figure_of(record: IncidentRecord, snapshot: Snapshot) -> Figure | None:
     """Return the figure of an incident, or None if it has neither a metric nor an alert."""
-    if charts := plots(record, snapshot):
-        return Figure(title=f"{one_line(charts[0].title, 70)} (times in UTC)", chart=charts[0])
+    for trace in snapshot.traces:
+        if charts := plots(record, snapshot.updated({"traces": (trace,)})):
+            return _plotted(record, trace, charts[0])
     alerts = firings(record)
     if not alerts:
         return None
@@ -68,7 +71,21 @@ def figure_of(record: IncidentRecord, snapshot: Snapshot) -> Figure | None:
     lanes = [_lane(one_line(own[0].name, 34) + _count(own), own, start, end) for own in named]
     if others := sorted((each for own in groups[len(named) :] for each in own), key=lambda each: each.since):
         lanes.append(_lane(f"Other alerts{_count(others)}", others, start, end))
-    return Figure(title="When the alerts fired (times in UTC)", lanes=tuple(lanes), ticks=_ticks(start, end))
+    return Figure(
+        title=f"When the alerts fired (times in {zone_name(start)})", lanes=tuple(lanes), ticks=_ticks(start, end)
+    )
+
+
+def _plotted(record: IncidentRecord, trace: MetricTrace, chart: ChartView) -> Figure:
+    anomalies = (each for each in record.anomalies if (each.service, each.metric) == (trace.service, trace.metric))
+    has_fallen = any(each.direction == "down" for each in anomalies)
+    extreme = f"low of {chart.lowest}" if has_fallen else f"peak of {chart.highest}"
+    title = f"{one_line(chart.title, 70)}, {extreme}"
+    return Figure(
+        title=f"{title} (times in {zone_name(trace.start)})",
+        metric=text.metric_of(trace.metric, trace.service),
+        chart=chart.updated({"title": title}),
+    )
 
 
 def _count(alerts: Sequence[Firing]) -> str:
@@ -88,7 +105,7 @@ def _lane(name: str, alerts: Sequence[Firing], start: datetime, end: datetime) -
     until = max(each.until or end for each in alerts)
     return Lane(
         name=name,
-        summary=f"Fired between {text.clock_time(alerts[0].since)} and {text.clock_time(until)} UTC",
+        summary=f"Fired between {local(alerts[0].since):%H:%M:%S} and {local_time(until)}",
         bars=tuple(Bar(left=round(left, 2), width=round(right - left, 2)) for left, right in periods),
     )
 
@@ -99,8 +116,9 @@ def _ticks(start: datetime, end: datetime) -> tuple[Tick, ...]:
     days = 86400 * (int(seconds / _MOST_TICKS / 86400) + 1)
     step = next((each for each in _TICK_STEPS_SECONDS if seconds / each <= _MOST_TICKS), days)
     form = "%H:%M:%S" if step < 60 else "%H:%M" if step < 43200 else "%d %b %H:%M" if step < 86400 else "%d %b"
-    offsets = [-start.timestamp() % step + place * step for place in range(_MOST_TICKS + 1)]
+    on_the_clock = local(start).replace(tzinfo=UTC).timestamp()
+    offsets = [-on_the_clock % step + place * step for place in range(_MOST_TICKS + 1)]
     return tuple(
-        Tick(at=round(100 * each / seconds, 2), text=f"{start + timedelta(seconds=each + 0.001):{form}}")
+        Tick(at=round(100 * each / seconds, 2), text=f"{local(start + timedelta(seconds=each + 0.001)):{form}}")
         for each in [each for each in offsets if each <= seconds] or [0]
     )

@@ -16,6 +16,7 @@ from ...store.pins import load_pins
 from ..limited import Within
 from ..pins import postmortem_with_pins
 from .figure import Figure, figure_of
+from .peaks import with_plotted_peak
 from .public_postmortem import public_postmortem
 from .status.file import StatusFile
 
@@ -45,6 +46,7 @@ def postmortem_of(
     status: StatusFile | None,
     number: int | None = None,
     pins: Sequence[Pin] = (),
+    figure: Figure | None = None,
 ) -> Postmortem:
     """Return a version of the postmortem, by default the newest. Raises NotPossible if there is no such version.
 
@@ -53,14 +55,15 @@ def postmortem_of(
         status: The status file, which provides the public names of services. Without it, the public postmortem does not
             name any services.
         pins: The pins that the reader may see. A public postmortem never includes them.
+        figure: The figure of the internal postmortem, whose peak the generated text states.
     """
     is_open, written = record.incident.ended_at is None, record.latest("postmortem.written")
     if audience == "public":
         generated = public_postmortem(record, status.components_of(record.incident) if status else ())
     elif written is None or is_open:
-        generated = postmortem(record.incident, record.events)
+        generated = with_plotted_peak(postmortem(record.incident, record.events), figure)
     else:
-        generated = str(written.payload["markdown"])
+        generated = with_plotted_peak(str(written.payload["markdown"]), figure)
     versions = versions_in(record.events, PUBLIC_POSTMORTEM if audience == "public" else POSTMORTEM)
     source = text_of(generated, versions, number)
     titled = source if audience == "public" else postmortem_with_pins(with_model_title(source, record), pins)

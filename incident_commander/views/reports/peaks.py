@@ -1,0 +1,44 @@
+"""Makes the peak that a postmortem states agree with its plot.
+
+A diagnosis quotes the most extreme smoothed value up to the time at which it was made. The plot shows the raw values,
+and continues until the fix was verified, so its peak is often much higher.
+"""
+
+import re
+
+from ...agents.postmortem import plain
+from ...domain.record import IncidentRecord
+from .figure import Figure
+
+_QUOTED_EXTREME = re.compile(
+    r"(?P<change> began to (?:rise|fall) at [\d:]+ UTC, from [^\n]{1,40}? to )"
+    r"a (?P<kind>peak|low) of (?P<value>[^\n]{1,40}?)(?=[.,;](?:[\s*]|$))"
+)
+"""The end of the sentence that `analysis.words.sentence` writes."""
+_START_OF_SUBJECT = r"(?:^|[-.:] |\*\*|\b(?:the|and) )"
+
+
+def with_plotted_peak(markdown: str, figure: Figure | None) -> str:
+    """Return a generated postmortem in which every peak or low is that of its figure.
+
+    The extreme of a metric that is not plotted is known only up to the diagnosis, so it is not called a peak.
+    """
+
+    def restated(quoted: re.Match[str]) -> str:
+        line = markdown[: quoted.start()].rpartition("\n")[2]
+        if figure is None or not _ends_with_metric(line, figure.metric):
+            return f"{quoted['change']}{quoted['value']} before the diagnosis"
+        value = figure.chart.highest if quoted["kind"] == "peak" else figure.chart.lowest
+        return f"{quoted['change']}a {quoted['kind']} of {plain(value)}"
+
+    return _QUOTED_EXTREME.sub(restated, markdown)
+
+
+def stored_postmortem(record: IncidentRecord, figure: Figure | None) -> str:
+    """Return the newest stored postmortem, or an empty string. A person's version is returned as they wrote it."""
+    edited = record.latest("postmortem.edited")
+    return record.postmortem if edited and edited.payload["markdown"] else with_plotted_peak(record.postmortem, figure)
+
+
+def _ends_with_metric(line: str, metric: str) -> bool:
+    return bool(metric and re.search(f"{_START_OF_SUBJECT}{re.escape(plain(metric))}$", line, re.IGNORECASE))
