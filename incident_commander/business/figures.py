@@ -19,6 +19,7 @@ LIVE = Provenance(kind="live", source="local", reason="computed from the ledger'
 SIMULATED = Provenance(
     kind="simulated", source="practice company", reason="computed from the ledger's practice incidents"
 )
+_SEVERITIES = {"incident": " of any severity", "outage": " of high or critical severity"}
 
 
 def figures(incidents: Sequence[Facts], *, practice: bool, amounts: Amounts = "measured") -> dict[str, Figure]:
@@ -71,10 +72,12 @@ def money(name: str, amount: Bounds | None, provenance: Provenance, detail: str)
 
 def _durations(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, Figure]:
     def mean(name: str, seconds: Sequence[float], meaning: str, missing: str, of: str = "incident") -> Figure:
-        detail = f"Mean time {meaning} ({counted(len(seconds), of)})." if seconds else missing
+        detail = f"Mean time {meaning} ({counted(len(seconds), of)}{_SEVERITIES.get(of, '')})." if seconds else missing
         # Rounding to less than the clock's precision could change the whole seconds that a page shows.
         value = round(fmean(seconds), 6) if seconds else None
-        return Figure(name=name, value=value, unit="seconds", provenance=provenance, detail=detail)
+        return Figure(
+            name=name, value=value, unit="seconds", provenance=provenance, detail=detail, sample_size=len(seconds)
+        )
 
     detected = [each.seconds_until(each.opened_at) for each in incidents if each.onset_known]
     taken = [seconds_between(each.opened_at, each.acknowledged_at) for each in incidents if each.acknowledged_at]
@@ -97,7 +100,7 @@ def _durations(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, 
         "mttr_all": mean(
             "MTTR of outages",
             [seconds for each, seconds in ended if each.is_outage],
-            "to resolve incidents of high or critical severity",
+            MEANINGS[TO_RESOLVE],
             "No incident of high or critical severity has been resolved.",
             "outage",
         ),

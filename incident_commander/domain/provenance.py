@@ -5,6 +5,8 @@ Every number on a page has a provenance.
 
 from typing import Literal
 
+from pydantic import Field
+
 from .base import Value
 
 ProvenanceKind = Literal["live", "recorded", "simulated", "assumed"]
@@ -32,6 +34,7 @@ class Figure(Value):
 
     Attributes:
         high: The upper bound if the number is a range. `value` is then the lower bound.
+        sample_size: How many values a mean was computed from. It is left out for other figures.
     """
 
     name: str
@@ -40,3 +43,4 @@ class Figure(Value):
     unit: str
     provenance: Provenance
     detail: str = ""
+    sample_size: int = Field(default=0, exclude_if=lambda size: not size)

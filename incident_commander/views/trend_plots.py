@@ -125,7 +125,7 @@ def _plots(step: str, rows: Sequence[Sequence[str]]) -> tuple[BarPlot, ...]:
             for name, value in zip(names, minutes, strict=True)
         )
         axis = [Tick(at=100 * each / ticks[-1], text=text.quantity(each, unit)) for each in ticks]
-        plots.append(_plot(f"Mean time to resolve per {step.lower()}", tuple(bars), axis))
+        plots.append(_plot(f"Mean time to resolve per {step.lower()}, all severities", tuple(bars), axis))
     return tuple(plots)
 
 

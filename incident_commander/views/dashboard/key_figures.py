@@ -1,17 +1,19 @@
 """The key figures of the last seven days with their trends. The Results page uses the same figures."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 
 from ...business.periods import period_of
 from ...business.results import LedgerResults
 from ...domain.base import Value
-from ..results import risk_rows, trend_rows
+from ...domain.provenance import Figure
+from ...domain.texts import wording as text
+from ..results import TrendRow, risk_rows, trend_rows
 
 DAYS = 7
 WINDOW = f"{DAYS}d"
 LABELS = {
-    "recovery": ("Alert to recovery", "Mean of all outages"),
+    "recovery": ("Alert to recovery", "Until an outage's symptoms end"),
     "mttr": ("MTTR", "From the start until resolved"),
     "handled": ("Incidents handled", "Resolved or closed"),
     "prevented": ("Prevented", "Predicted problems avoided"),
@@ -19,7 +21,13 @@ LABELS = {
     "efficiency": ("Fixed automatically", "Without a person's help"),
 }
 """The name and the short definition of each figure, using the keys from business/figures.py."""
-_WITHOUT_DATA = {"recovery": "No outage has recovered yet", "prevented": "No forecast has been scored yet"}
+_MEASURED = {"recovery": "until the symptoms ended", "mttr": "from start to resolution"}
+"""What each mean duration measures, as it follows the number of incidents that it counts."""
+_WITHOUT_DATA = {
+    "recovery": "No outage has recovered yet",
+    "mttr": "No outage has been resolved yet",
+    "prevented": "No forecast has been scored yet",
+}
 """Short texts that replace a figure's own note when the figure has no data."""
 
 
@@ -61,8 +69,9 @@ async def key_figures(
     counted = trend.results.practice if practice else trend.results.live
     has_data = counted.incidents > (counted.open if practice else 0)
     earlier, found = {each.key: each for each in shown if each.value and each.practice == practice}, []
-    for key, (label, definition) in LABELS.items():
-        row = rows[key]
+    for key, (name, definition) in LABELS.items():
+        source, label, kind = _mttr(counted.figures) if key == "mttr" else (key, name, "outage")
+        row = rows[source]
         figure = KeyFigure(key=key, label=label, note=definition, meaning=row.note, practice=practice and has_data)
         if key == "prevented" and (scored := risk_rows(trend_rows(trend))):
             count, share = scored
@@ -73,12 +82,40 @@ async def key_figures(
         elif row.measuring:
             figure = earlier.get(key) or figure.updated({"note": row.note})
         elif has_data and row.known:
-            note = f"{row.change} from the prior week" if row.change else definition
+            incidents = text.counted(counted.figures[source].sample_size, kind)
+            note = _note(key, row, incidents, _undetected(counted.figures) if practice and key == "mttr" else "")
             figure = figure.updated({"value": row.text, "note": note, "tone": row.tone, "days": _bars(row.history)})
         elif has_data and not practice:
             figure = figure.updated({"note": _WITHOUT_DATA.get(key, row.note.removesuffix("."))})
         found.append(figure)
     return tuple(found)
+
+
+def _mttr(figures: Mapping[str, Figure]) -> tuple[str, str, str]:
+    """Return the key and the label of the MTTR to show, and the kind of incident that it counts.
+
+    The figure next to it counts only outages, so this one does too. Warnings often stay open for hours.
+    """
+    if "mttr_all" not in figures:
+        return "mttr", "MTTR", "incident"
+    if figures["mttr"].sample_size and not figures["mttr_all"].sample_size:
+        return "mttr", "MTTR of warnings", "warning"
+    return "mttr_all", "MTTR of outages", "outage"
+
+
+def _undetected(figures: Mapping[str, Figure]) -> str:
+    """Say how much of the MTTR of practice incidents passed before the alert, which the time to recovery leaves out."""
+    mttd = figures["mttd"]
+    minutes = round((mttd.value or 0) / 60)
+    is_comparable = mttd.sample_size == figures["mttr"].sample_size
+    return f"undetected for {text.duration(60 * minutes)}" if minutes and is_comparable else ""
+
+
+def _note(key: str, row: TrendRow, incidents: str, remark: str) -> str:
+    if key not in _MEASURED:
+        return f"{row.change} from the prior week" if row.change else LABELS[key][1]
+    change = f"{row.change.lower()} week over week" if row.change else ""
+    return f"{incidents}, {change or remark or _MEASURED[key]}"
 
 
 def _bars(values: Sequence[float | None]) -> tuple[int, ...]:

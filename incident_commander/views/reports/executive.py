@@ -85,6 +85,7 @@ def executive_markdown(trend: Trend) -> str:
     parts = [f"# Executive report: {results.period.text}", period_text(trend), "## Summary"]
     if live.incidents:
         parts += ["\n".join(f"- {each}" for each in _summary(trend, rows)), "## Key figures", _figures(rows)]
+        parts.append(_counted_in_mttr(live))
     else:
         parts.append("No incident was opened in this period.")
     if scored := risk_rows(rows):
@@ -161,6 +162,14 @@ def _figures(rows: Mapping[str, TrendRow]) -> str:
         for label, row in known.items()
     )
     return _table(["Figure", "This period", "Period before", "Change"], cells)
+
+
+def _counted_in_mttr(live: EnvironmentResults) -> str:
+    incidents, outages = (live.figures[key].sample_size for key in ("mttr", "mttr_all"))
+    counted = f"MTTR counts {text.counted(incidents, 'ended incident')} of any severity." if incidents else ""
+    return text.paragraph(
+        counted, f"MTTR of outages counts {outages:,} of high or critical severity." if outages else ""
+    )
 
 
 def _practice(count: int, rows: Mapping[str, TrendRow]) -> Iterator[str]:
