@@ -16,11 +16,17 @@ function open(button) {
   if (button.dataset.opens === "operator") rememberChoice(button);
   button.closest("dialog.menu")?.close();
   for (const [name, value] of Object.entries(JSON.parse(button.dataset.fill ?? "{}"))) {
-    for (const field of dialog.querySelectorAll(`[name="${name}"]`)) field.value = value;
+    for (const field of dialog.querySelectorAll(`[name="${name}"]`)) fill(field, value);
   }
   for (const radio of dialog.querySelectorAll(".option > input")) radio.checked = false; // never an earlier choice
   dialog.showModal();
   dialog.querySelector("[data-first], input:not([type=hidden], [type=checkbox], [readonly]), textarea, select")?.focus();
+}
+
+// For a select, the value can also bring the options: { options, chosen }.
+function fill(field, value) {
+  if (value?.options) field.replaceChildren(...value.options.map((option) => new Option(option)));
+  field.value = value?.options ? value.chosen : value;
 }
 
 async function copy(button, say) {

@@ -8,10 +8,11 @@ from fastapi import APIRouter, Path, Query, Request
 from pydantic import BaseModel, Field, StrictBool
 
 from ..access.form_fields import Ahead
-from ..domain.base import Value
+from ..domain.base import Value, utc_now
 from ..domain.risk import RiskScore, TrackedRisk
 from ..risks.service import ScanSource, UnknownRisk
 from ..store.manual_changes import NotPossible
+from ..views.pages.risks import snooze_notice
 from .body import body_of, read_as
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused
@@ -44,9 +45,15 @@ class SourceList(BaseModel):
 
 
 class RiskSnoozeAsked(Value):
-    """The time until which nobody is notified of a risk."""
+    """The time until which nobody is notified of a risk. It is shortened if the outage is due by then."""
 
     until: Ahead
+
+
+class SnoozedRisk(TrackedRisk):
+    """A risk after a snooze. `notice` says when the snooze ends, and whether it was shortened."""
+
+    notice: str
 
 
 class SwitchAsked(Value):
@@ -105,9 +112,10 @@ def risks_router(services: ApiServices) -> APIRouter:
     @router.post(
         "/{risk_id}/snooze", responses=refusals, summary="Snooze a risk", openapi_extra=body_of(RiskSnoozeAsked)
     )
-    async def snooze(risk_id: RiskKey, request: Request, operator: Acting) -> TrackedRisk:
+    async def snooze(risk_id: RiskKey, request: Request, operator: Acting) -> SnoozedRisk:
         asked = await read_as(RiskSnoozeAsked, request)
-        return await _known(risk_id, risks.snooze(risk_id, asked.until, operator.name))
+        risk = await _known(risk_id, risks.snooze(risk_id, asked.until, operator.name))
+        return SnoozedRisk(**dict(risk), notice=snooze_notice(risk, asked.until, utc_now()))
 
     @router.post("/{risk_id}/dismiss", responses=refusals, summary="Dismiss a risk")
     async def dismiss(risk_id: RiskKey, operator: Acting) -> TrackedRisk:

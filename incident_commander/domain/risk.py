@@ -28,6 +28,9 @@ UTILIZATIONS: dict[str, RiskKind] = {
     "connections_utilization": "connections", "connection_pool_utilization": "connections",
 }  # fmt: skip
 
+SNOOZE_MARGIN = timedelta(hours=1)
+"""The time that is left for a fix when a snooze ends."""
+
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Capacity:
@@ -183,6 +186,21 @@ class Risk(Value):
     def has_expired(self) -> bool:
         """Whether this reports an expiry that has passed. That is a fact, so it is not scored as a forecast."""
         return self.kind == "expiry" and bool(self.points) and self.points[-1][1] < 0
+
+    @property
+    def is_forecast(self) -> bool:
+        """Whether an outage is expected. A defect or a past expiry has no time at which one is due."""
+        return self.defect is None and not self.has_expired
+
+    def snooze_end(self, until: datetime, now: datetime) -> datetime:
+        """Return `until`, or an earlier time if the outage is due by then.
+
+        A snooze ends `SNOOZE_MARGIN` before the earliest time of the outage, or halfway there if that is later.
+        """
+        if not self.is_forecast:
+            return until
+        time_left = max(self.earliest - now, timedelta(0))
+        return min(until, now + max(time_left - SNOOZE_MARGIN, time_left / 2))
 
 
 class TrackedRisk(Risk):

@@ -58,8 +58,12 @@ class RiskService:
             return one_per_resource(risks, now), await score(unit.values, now - MONTH, now)
 
     async def snooze(self, risk_id: str, until: datetime, by: str) -> TrackedRisk:
-        """Notify nobody of a risk until a time. Like the next three methods, this raises UnknownRisk."""
-        return await self._change(risk_id, "snoozed", by, lambda _: {"snoozed_until": until})
+        """Notify nobody of a risk until a time, or until shortly before its outage is due if that is sooner.
+
+        Like the next three methods, this raises UnknownRisk.
+        """
+        now = self._database.now()
+        return await self._change(risk_id, "snoozed", by, lambda risk: {"snoozed_until": risk.snooze_end(until, now)})
 
     async def dismiss(self, risk_id: str, by: str) -> TrackedRisk:
         """Notify nobody of a risk any more. It is still scored."""

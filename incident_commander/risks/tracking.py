@@ -57,7 +57,10 @@ def _updated(risk: TrackedRisk, reading: ScanResult) -> TrackedRisk:
         stays = risk.is_listed and misses < MISSES_TO_LEAVE and risk.fixed_at is None
         return risk.updated({"misses": misses, "is_listed": stays})
     before_fix = risk.before_fix if risk.fixed_at else (new.probability, _deadline(new))
-    return risk.updated({**dict(new), "misses": 0, "is_listed": True, "before_fix": before_fix})
+    snoozed_until = risk.snoozed_until and new.snooze_end(risk.snoozed_until, new.at)
+    return risk.updated(
+        {**dict(new), "misses": 0, "is_listed": True, "before_fix": before_fix, "snoozed_until": snoozed_until}
+    )
 
 
 def _deadline(risk: Risk) -> datetime:

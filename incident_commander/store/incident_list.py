@@ -91,6 +91,23 @@ class Moment:
     silenced: frozenset[IncidentId] = frozenset()
 
 
+@dataclass(frozen=True, slots=True)
+class MostUrgent:
+    """The most urgent open incident, with its group.
+
+    Attributes:
+        count: The number of urgent incidents of the same severity, including silenced ones.
+        silenced: How many of those are silenced or snoozed.
+        silenced_critical: How many critical incidents are silenced or snoozed.
+    """
+
+    incident: Incident
+    group: Group
+    count: int
+    silenced: int
+    silenced_critical: int
+
+
 class IncidentList(Repository):
     """Provides access to the list of incidents within one reading transaction."""
 
@@ -106,8 +123,8 @@ class IncidentList(Repository):
             found["over"] = (await self._session.execute(ended, execution_options=options)).scalar_one()
         return found
 
-    async def most_urgent(self, within: tuple[str, ...] | None, moment: Moment) -> tuple[Incident, Group, int] | None:
-        """Return the most urgent real incident, its group, and the number of incidents that are as urgent.
+    async def most_urgent(self, within: tuple[str, ...] | None, moment: Moment) -> MostUrgent | None:
+        """Return the most urgent real incident, and count the incidents that are as severe.
 
         Only open incidents count that are critical, high or waiting for approval. Silenced incidents come last. Among
         equally severe incidents, the newest one that nobody has acknowledged comes first.
@@ -116,12 +133,18 @@ class IncidentList(Repository):
         columns = (_INCIDENT.id, _SEVERITY.label("rank"), _group(moment).label("name"), _INCIDENT.recorded_at)
         found = select(*columns).where(urgent, *_filtered(Filters(within=within))).subquery().c
         quiet = found.name == "quiet"
-        query = select(found.id, found.name, func.count().over(partition_by=(quiet, found.rank)))
+        query = select(
+            found.id,
+            found.name,
+            func.count().over(partition_by=found.rank),
+            func.count(case((quiet, 1))).over(partition_by=found.rank),
+            func.count(case((quiet & (found.rank == SEVERITIES.index("critical")), 1))).over(),
+        )
         query = query.order_by(quiet, found.rank, found.name == "taken", found.recorded_at.desc()).limit(1)
         if (row := (await self._session.execute(query)).first()) is None:
             return None
         (incident,) = await self._documents(Incident, select(_INCIDENT.document).where(_INCIDENT.id == row[0]))
-        return incident, row[1], row[2]
+        return MostUrgent(incident, *row[1:])
 
     async def ended_since(self, filters: Filters, since: datetime) -> int:
         """Return the number of incidents that have ended since the given time."""

@@ -15,6 +15,7 @@ from ..domain.incident import Incident
 from ..domain.plan import Action, ActionName, Check, CheckOutcome, Plan, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.reader_zone import local_date_time, local_time
 from ..domain.texts.stored_reasons import current_wording
 from ..response.authorisation import no_cure
 from ..response.observe import NO_TELEMETRY, lacked_telemetry
@@ -36,7 +37,6 @@ class VoteRow(Value):
     state: Literal["for", "other", "abstained", "rejected", "missing"]
     state_text: str
     choice: str
-    confidence_text: str
     reason: str
     heard: str = ""
 
@@ -213,7 +213,6 @@ def _vote(
         state=state,
         state_text=state_text,
         choice=text.plan_text(plan_of(choice)) if choice else "",
-        confidence_text=f"confidence {text.share(judgement.confidence)}" if judgement else "",
         reason=text.vote_reason(judgement) if judgement else "",
         heard=text.heard_text(judgement, lambda digest: text.plan_text(plan_of(digest))) if judgement else "",
     )
@@ -272,7 +271,7 @@ def action_view(record: IncidentRecord) -> ActionView:
         told_only=authorisation is not None and authorisation.trust in ("observe", "advise"),
     ).model_copy(update={**_certificate(record.incident, tally), **_rollback(record)})
     if order := record.order:
-        said = f"{order.by} ordered it without a vote at {text.date_time(order.given_at)} UTC: {order.reason}"
+        said = f"{order.by} ordered it without a vote at {local_date_time(order.given_at)}: {order.reason}"
         view = view.updated({"certificate": order.plan.digest, "certificate_text": said, "approval": ""})
     if receipt is not None:
         return view.model_copy(update=_received(receipt))
@@ -284,7 +283,7 @@ def action_view(record: IncidentRecord) -> ActionView:
                 "state": "refused" if sure else "unknown",
                 "state_text": "Refused" if sure else "Outcome unknown",
                 "detail": reason if isinstance(reason, str) else "",
-                "at": text.clock_time(refused.occurred_at),
+                "at": local_time(refused.occurred_at),
             }
         )
     if requested is not None:
@@ -292,7 +291,7 @@ def action_view(record: IncidentRecord) -> ActionView:
             update={
                 "state": "requested",
                 "state_text": "Running",
-                "at": text.clock_time(requested.occurred_at),
+                "at": local_time(requested.occurred_at),
             }
         )
     if chosen is not None and chosen.action is None:
@@ -322,7 +321,7 @@ def _received(receipt: Receipt) -> dict[str, str]:
         "state_text": "Applied" if receipt.applied else text.sentence(ENDED_WORDS[receipt.ended]),
         "text": text.action_text(receipt.action),
         "detail": current_wording(receipt.detail),
-        "at": text.clock_time(receipt.received_at),
+        "at": local_time(receipt.received_at),
         "kind": receipt.provenance.kind,
         "source": receipt.provenance.source,
     }
@@ -381,7 +380,7 @@ def _update(event: Event) -> UpdateRow:
     if update.failures:
         parts.append(f"Delivery failed: {'; '.join(update.failures)}")
     return UpdateRow(
-        at=text.clock_time(event.occurred_at),
+        at=local_time(event.occurred_at),
         audience=text.sentence(update.audience),
         subject=update.subject,
         body=update.body,

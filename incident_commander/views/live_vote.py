@@ -6,6 +6,7 @@ from ..domain.ballot import QuorumRule
 from ..domain.base import Value
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
+from ..domain.texts.reader_zone import local_date_time
 from ..response.faults import FaultChange, standing
 from .rounds import RoundView, round_views
 
@@ -39,7 +40,7 @@ def live_vote(record: IncidentRecord, rule: QuorumRule, changes: Sequence[FaultC
         title=incident.title,
         status=incident.status,
         status_text=text.sentence(incident.status.replace("_", " ")),
-        began=f"{text.date_time(incident.began_at)} UTC",
+        began=local_date_time(incident.began_at),
         rounds=_rounds(record, rule, changes),
     )
 

@@ -53,7 +53,7 @@ def test_one_click_shows_the_agents_fix_a_demo_incident(viewer: Viewer, axe) -> 
     expect(page.locator("#vote[data-state=reached]")).to_contain_text("Practice")
     expect(page.locator("[data-figure=handled]")).to_contain_text("Practice1")
     expect(page.locator("[data-figure=recovery] [data-known=true]")).to_be_visible()
-    expect(page.locator("#tiles .chip")).to_have_text(["Local"] * 4)
+    expect(page.locator("#tiles header .chip")).to_have_text(["Local"] * 4)
 
     # A busy machine may put several steps into one update, so not every step has to be seen.
     seen = page.evaluate("Object.fromEntries(Object.entries(seen).map(([name, each]) => [name, [...each]]))")

@@ -40,6 +40,14 @@ async def test_a_route_pages_once_if_the_limit_comes_before_its_next_working_hou
     assert sorted(await queued(site, file, 5, 6, 15)) == [("orders", False), ("orders", True)]
 
 
+async def test_a_snooze_is_shortened_when_the_forecast_moves_earlier(site):
+    (risk,), until = await site.scan(0), START + timedelta(hours=15)
+    assert (await site.service.snooze(risk.id, until, "ana")).snoozed_until == until
+    site.disks.used["orders"] = lambda hours: (88 + hours).clip(30, 100)
+    (sooner,) = await site.scan(1)
+    assert site.now < sooner.snoozed_until < sooner.earliest < until
+
+
 @pytest.mark.parametrize("how", ["snoozed", "dismissed", "silenced"])
 async def test_a_risk_that_was_put_aside_notifies_nobody(site, how):
     (risk,), until = await site.scan(0), START + timedelta(hours=8)

@@ -144,7 +144,7 @@ def test_the_timeline_is_newest_first_and_has_a_line_for_every_event() -> None:
     assert view.timeline[-1].title == "Incident opened"
     ballots = [row.title for row in view.timeline if row.kind == "ballot.cast"]
     assert ballots[0] == "Communication abstained"
-    assert ballots[-1] == "Detection voted: Raise the connection pool of orders-db (size 80) (80%)"
+    assert ballots[-1] == "Detection voted: Raise the connection pool of orders-db (size 80)"
 
 
 def test_the_stage_under_way_is_active_and_an_ended_incident_has_none() -> None:

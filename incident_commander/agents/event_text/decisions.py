@@ -102,7 +102,7 @@ def _ballot_cast(signed: SignedBallot, plans: Sequence[Plan]) -> EventText:
     if judgement.choice is None:
         return EventText(f"{voter} abstained", text.vote_reason(judgement))
     choice = text.plan_text(_plan(judgement.choice, plans))
-    return EventText(f"{voter} voted: {choice} ({text.share(judgement.confidence)})", text.vote_reason(judgement))
+    return EventText(f"{voter} voted: {choice}", text.vote_reason(judgement))
 
 
 def _votes_counted(tally: Tally, plans: Sequence[Plan]) -> EventText:

@@ -40,7 +40,7 @@ def action(done: ActionView, none: str) -> rx.Component:
             rx.el.p(done.text, class_name="action-text"),
             rx.el.p(
                 chip(done.state_text, done.state, "status"),
-                rx.cond(done.at != "", rx.el.time(done.at, " UTC")),
+                rx.cond(done.at != "", rx.el.time(done.at)),
                 class_name="row-meta",
             ),
             rx.cond((done.detail != "") & (done.state != "applied"), rx.el.p(done.detail)),

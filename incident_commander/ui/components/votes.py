@@ -50,7 +50,6 @@ def vote(
                 rx.el.strong(row.label),
                 *marks,
                 chip(choice, row.state, "vote", row.state_text),
-                rx.el.span(row.confidence_text, class_name="muted"),
             ],
             rx.cond(row.choice != "", rx.el.p("Voted for: ", row.choice)),
             rx.cond(row.reason != "", muted(row.reason)),

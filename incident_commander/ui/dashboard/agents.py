@@ -84,7 +84,7 @@ def _card(card: AgentCard) -> rx.Component:
             rx.el.h3(agent_name(card.name)),
             rx.el.p(
                 rx.el.span(card.state_text, class_name="agent-status"),
-                rx.cond(card.confidence != "", rx.el.span(card.confidence, " confidence", class_name="confidence")),
+                rx.cond(card.confidence != "", rx.el.span(card.confidence, class_name="confidence")),
                 rx.cond(card.setup != "", rx.el.span(rx.el.a("Set up ", card.setup, href=f"/ops/setup#{card.setup}"))),
                 rx.cond(card.faulty, rx.el.span("Fault injected", class_name="agent-fault")),
             ),
@@ -98,6 +98,7 @@ def _card(card: AgentCard) -> rx.Component:
         ),
         data_agent=card.name,
         data_state=card.state,
+        data_practice=card.incident.practice,
         data_shown=card.shown,
         data_faulty=card.faulty,
         key=card.name,

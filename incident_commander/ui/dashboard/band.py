@@ -4,24 +4,30 @@ import reflex as rx
 
 from ...domain.health import ON_CALL_PATH
 from ...views.pages.address import PATHS
+from ...views.pages.risks import RISKS_TAB
 from ..components.icons import icon
 from ..ops.state import LiveState
 
 
 def status_band() -> rx.Component:
-    """Render whether there is an outage, who is on call and who is paged next."""
+    """Render whether there is an outage, who is on call, who is paged next, and any urgent risk."""
     band, health = LiveState.band, LiveState.health_summary
     in_demo = (band.tone == "calm") & (LiveState.demo.state == "running")
     is_emergency = health.emergency != ""
     tone = rx.cond(is_emergency, "critical", rx.cond(in_demo, "demo", band.tone))
-    headline = rx.cond(in_demo, "A demo incident is running. No real incident is urgent.", band.headline)
+    headline = rx.cond(
+        in_demo, "A demo incident is running in a simulated shop. No real incident is urgent.", band.headline
+    )
+    risk = rx.el.a(band.risk, href=RISKS_TAB)
+    risk_leads = (band.risk != "") & (band.href == "") & ~is_emergency
+    without_incident = rx.cond(is_emergency, "", rx.cond(risk_leads, risk, headline))
     signs = (("critical", icon("siren")), ("warning", icon("triangle-alert")), ("demo", icon("flask-conical")))
     return rx.el.section(
         rx.match(tone, *signs, icon("circle-check")),
         rx.el.p(
             rx.cond(is_emergency, rx.el.a(health.emergency, ".", href=PATHS["system"])),
             " ",
-            rx.cond(band.href != "", rx.el.a(headline, href=band.href), rx.cond(is_emergency, "", headline)),
+            rx.cond(band.href != "", rx.el.a(headline, href=band.href), without_incident),
             class_name="band-headline",
         ),
         rx.el.p(
@@ -33,6 +39,7 @@ def status_band() -> rx.Component:
             ),
             class_name="band-people",
         ),
+        rx.cond((band.risk != "") & ~risk_leads, rx.el.p(risk, class_name="band-risk")),
         id="status-band",
         aria_label="Current situation",
         data_tone=tone,

@@ -7,6 +7,7 @@ from ..components.browser import WallSwitch
 from ..components.icons import icon
 from ..ops.demo import demo_button, demo_panel
 from ..ops.incident_list import incident_list
+from ..ops.list_search import list_tabs
 from ..ops.state import LiveState
 from .agents import agent_cards
 from .figures import figures_strip
@@ -17,26 +18,45 @@ from .vote import vote
 
 def dashboard() -> rx.Component:
     """Render the incidents, the risks, the agents with their vote, the demo, the key figures, and the tiles."""
+    tabs = list_tabs(PATHS["list"])
+    without_incidents = rx.fragment(rx.cond(LiveState.risk_list.total > 0, tabs), _first_choices())
+    listed = rx.cond(
+        LiveState.risk_list.is_tab,
+        rx.el.div(tabs, id="incidents", class_name="column"),
+        incident_list(PATHS["list"], without_incidents),
+    )
     return rx.el.div(
-        rx.el.div(incident_list(PATHS["list"], _first_choices()), risks(), class_name="dashboard-main"),
+        rx.el.div(listed, risks(), class_name="dashboard-main", data_risks_tab=LiveState.risk_list.is_tab),
         rx.el.div(agent_cards(), vote(), class_name="dashboard-side"),
         rx.el.div(demo_panel(), class_name="dashboard-demo"),
         figures_strip(),
         tiles(),
         class_name="dashboard",
         data_new=LiveState.only_practice,
+        data_urgent=LiveState.band.href != "",
+    )
+
+
+def introduction() -> rx.Component:
+    """Render what the page shows and what the product does, for somebody who sees it for the first time."""
+    return rx.el.p(
+        "Live incidents in your services. Agents group the alerts, find the root cause, vote on a fix and verify it. "
+        "The person on call is paged and stays in control.",
+        class_name="introduction",
     )
 
 
 def dashboard_buttons() -> rx.Component:
     """Render the buttons next to the page's title."""
+    is_beside_outage = (LiveState.band.href != "") & (LiveState.demo.state == "running")
+    to_demo = rx.el.a(icon("flask-conical"), "View the running demo", href="#demo-incident", class_name="secondary")
     return rx.el.div(
         rx.el.button(
             icon("bell"), "Notify me in this browser", type="button", class_name="quiet-button", data_notify=""
         ),
         WallSwitch.create(icon("monitor")),
         rx.cond(LiveState.only_practice, _connect()),
-        rx.cond(LiveState.tiles, demo_button("secondary")),
+        rx.cond(is_beside_outage, to_demo, rx.cond(LiveState.tiles, demo_button("secondary"))),
         class_name="buttons",
     )
 

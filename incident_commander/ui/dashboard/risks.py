@@ -1,4 +1,4 @@
-"""The list of risks, which stands below the incidents, or first if there are none."""
+"""The list of risks, which has its own tab. The soonest risks also appear below the incidents."""
 
 import reflex as rx
 from reflex.event import EventHandler
@@ -8,7 +8,7 @@ from ..components.badges import chip
 from ..components.charts import plot
 from ..components.dialogs import dialog, opener
 from ..components.operator import SIGNED_IN, choice, control_form, hidden, may, problem, submit
-from ..components.panels import event_button, expandable, muted, panel, rows
+from ..components.panels import empty, event_button, expandable, muted, panel, rows
 from ..operator import TOAST
 from ..ops.people import filled
 from ..ops.risks_state import RiskState
@@ -17,27 +17,34 @@ from ..reflex_internals import by_row
 
 
 def risks() -> rx.Component:
-    """Render the soonest risks, the folded ones and the sources. Render nothing if there are none of these."""
+    """Render the soonest risks, the folded ones and the sources. If there are none, only the Risks tab shows that."""
     listing = LiveState.risk_list
-    lasts = choice("For", "lasts", ((each, each) for each in ("1 day", "4 hours", "1 week")))
+    lasts = choice("For", "lasts", ())
+    snoozing = "Nobody is notified of this risk during that time. A snooze always ends before the outage is due."
+    none = empty(
+        "A risk is an outage that can be predicted, such as a disk that is filling up or a certificate that expires. ",
+        rx.cond(listing.summary == "", rx.el.a("Connect your metrics", href="/ops/setup#metrics")),
+    )
     more = rx.el.a("Show more risks", href=listing.more_href, prevent_scroll_reset=True)
     folded = rows(by_row(LiveState.folded_risks), _folded)
     shown = panel(
         "Risks",
         rx.el.ul(rx.foreach(by_row(LiveState.risks), _risk), class_name="rows risk-rows"),
+        rx.cond(listing.is_tab & (listing.total == 0), none),
         rx.cond(listing.folded > 0, expandable(f"Snoozed and dismissed: {listing.folded}", folded)),
         rx.cond(listing.more_href != "", rx.el.p(more, class_name="more")),
         rx.cond(listing.sources, expandable(listing.sources_note, rows(listing.sources, _source))),
-        _dialog("snooze-risk", "Snooze", "Nobody is notified of this risk during that time.", lasts),
+        _dialog("snooze-risk", "Snooze", snoozing, lasts),
         _dialog("confirm-fix", "Record your fix", "If the outage does not happen, it may count as prevented."),
         name="risks",
         aside=rx.el.span(listing.summary, class_name="muted"),
     )
-    return rx.cond(listing.summary != "", shown)
+    return rx.cond(listing.is_tab | (listing.summary != ""), shown)
 
 
 def _risk(row: RiskRow) -> rx.Component:
     offer = _button(f"Propose fix: {row.offer}", "secondary", RiskState.command, do="fix-risk", risk=row.id)
+    snooze = _button("Snooze", do="snooze-risk", risk=row.id, shown=row.headline, lasts=row.snoozes)
     undo = _button("It is not fixed", handler=RiskState.command, do="restore-risk", risk=row.id)
     return rx.el.li(
         rx.el.div(
@@ -55,7 +62,7 @@ def _risk(row: RiskRow) -> rx.Component:
                 rx.cond(row.offer != "", offer),
                 rx.cond(row.can_confirm, _button("I fixed it", do="confirm-fix", risk=row.id, shown=row.headline)),
                 rx.cond(row.can_undo, undo),
-                _button("Snooze", do="snooze-risk", risk=row.id, shown=row.headline),
+                rx.cond(row.snoozes.options, snooze),
                 _button("Dismiss", handler=RiskState.command, do="dismiss-risk", risk=row.id),
                 class_name="buttons",
             ),
@@ -94,7 +101,9 @@ def _button(
 
     Visitors are asked to sign in, and the button is then pressed again for them.
     """
-    action = rx.Var.create({name: value for name, value in fields.items() if name != "shown"}).to_string()
+    action = rx.Var.create(
+        {name: value for name, value in fields.items() if name not in ("shown", "lasts")}
+    ).to_string()
     if handler is None:
         own = opener(label, str(fields["do"]), style, action=action, **fields)
     else:

@@ -3,7 +3,7 @@
 import reflex as rx
 
 from ...views.dashboard.health import HealthGroup
-from ...views.dashboard.tiles import NOT_CONNECTED, Tile
+from ...views.dashboard.tiles import Tile
 from ...views.pages.address import PATHS
 from ..components.badges import chip
 from ..components.icons import icon
@@ -17,8 +17,19 @@ _TILES = {
     "memory": ("Agent memory", "brain", "memory"),
     "bedrock": ("Bedrock usage", "gauge", "ai"),
     "model": ("Model usage", "gauge", "ai"),
+    "local-search": ("Similar incidents", "book-open", "memory"),
+    "local-analysis": ("Built-in analysis", "zap", "agents"),
+    "no-model": ("Model usage", "gauge", "ai"),
 }
 """The title and icon of each tile, and the tab that shows the tile's details."""
+_AWS_SERVICES = f"{PATHS['automation']}?tab=ai"
+_ADDITIONS = {
+    "local-search": ("Add your documents with Q Business", _AWS_SERVICES),
+    "local-analysis": ("Add Amazon Nova", _AWS_SERVICES),
+    "memory": ("Add AgentCore Memory", _AWS_SERVICES),
+    "no-model": ("Connect Bedrock or another model", "/ops/setup#ai"),
+}
+"""What can be connected in addition to each local tile, and the page that explains how."""
 
 
 def tiles() -> rx.Component:
@@ -38,19 +49,21 @@ def _tile(tile: Tile) -> rx.Component:
         (name, rx.el.a(icon(sign), title, href=f"{PATHS['automation']}?tab={tab}"))
         for name, (title, sign, tab) in _TILES.items()
     )
+    additions = ((name, rx.el.a(label, icon("arrow-right"), href=href)) for name, (label, href) in _ADDITIONS.items())
     return rx.el.li(
         rx.el.header(rx.el.h2(rx.match(tile.name, *titles, rx.fragment())), chip(tile.source, tile.source)),
         rx.el.p(
             rx.cond(tile.value != "", tile.value, "No data yet"),
             rx.cond(tile.practice, chip("Practice", "simulated", "clock")),
             class_name="tile-value",
-            data_known=(tile.value != "") & (tile.value != NOT_CONNECTED),
+            data_known=tile.value != "",
         ),
         rx.el.p(tile.note, class_name="tile-note"),
         rx.el.dl(rx.foreach(tile.lines, lambda line: fact(line.name, line.value))),
-        rx.cond(tile.source == "Local", rx.el.a("Connect a model", icon("arrow-right"), href="/ops/setup#ai")),
+        rx.cond(tile.source == "Local", rx.match(tile.name, *additions, rx.fragment())),
         class_name="panel tile",
         data_tile=tile.name,
+        data_practice=tile.practice,
         key=tile.name,
     )
 

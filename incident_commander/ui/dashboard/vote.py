@@ -17,6 +17,7 @@ def vote() -> rx.Component:
         rx.el.header(
             rx.el.h2(
                 rx.cond(shown.state == "none", "Vote", rx.cond(shown.current, "Current vote", "Last vote")),
+                rx.cond(shown.incident.practice, " in a simulation"),
                 id="vote-title",
             ),
             rx.el.span(shown.outcome, class_name="vote-outcome"),
@@ -29,6 +30,7 @@ def vote() -> rx.Component:
         class_name="panel",
         aria_labelledby="vote-title",
         data_state=shown.state,
+        data_practice=shown.incident.practice,
     )
 
 
@@ -38,9 +40,9 @@ def _ballot(cell: BallotCell) -> rx.Component:
         rx.el.span(agent_name(cell.voter), class_name="ballot-voter"),
         rx.el.span(
             sign,
-            rx.el.span(cell.text, class_name=rx.cond(cell.confidence != "", "sr-only", "")),
-            rx.el.span(cell.confidence),
-            title=rx.cond(cell.confidence != "", f"{cell.text}, with {cell.confidence} confidence", cell.text),
+            cell.text,
+            rx.el.span(cell.detail, class_name="sr-only"),
+            title=cell.detail,
             class_name="ballot-box",
         ),
         data_voter=cell.voter,

@@ -70,9 +70,7 @@ def updates() -> rx.Component:
 def _update(row: UpdateRow) -> rx.Component:
     return rx.el.li(
         rx.el.details(
-            rx.el.summary(
-                rx.el.strong(row.subject), rx.el.span(row.audience, ", ", row.at, " UTC", class_name="muted")
-            ),
+            rx.el.summary(rx.el.strong(row.subject), rx.el.span(row.audience, ", ", row.at, class_name="muted")),
             rx.el.div(row.body, class_name="document", tab_index=0),
             rx.cond(~row.failed, rx.el.p(row.delivered, class_name="row-meta")),
         ),

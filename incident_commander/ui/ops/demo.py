@@ -34,7 +34,7 @@ def demo_panel() -> rx.Component:
             rx.el.header(
                 rx.el.h2(rx.cond(demo.href != "", rx.el.a(demo.title, href=demo.href), demo.title), id="demo-title"),
                 chip("Practice", "simulated", "clock"),
-                rx.cond(demo.state == "resolved", chip("Resolved", "met", "status")),
+                rx.cond(demo.state == "resolved", chip("Resolved in the simulation", "simulated", "clock")),
             ),
             rx.el.ol(rx.foreach(demo.steps, _step), class_name="demo-steps", aria_label="Stages"),
             rx.el.p(demo.sentence, class_name="demo-sentence", role="status"),

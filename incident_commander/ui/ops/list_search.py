@@ -5,6 +5,7 @@ import reflex as rx
 from ...domain.alert import SEVERITIES
 from ...views.pages.address import LONGEST, PATHS, PERIODS
 from ...views.pages.incident_list import AppliedFilter, GroupRow
+from ...views.pages.risks import RISKS_TAB
 from ..components.dialogs import opener
 from ..components.icons import icon
 from ..components.operator import SIGNED_IN, choice, field, hidden
@@ -18,12 +19,29 @@ def list_search(path: str) -> rx.Component:
     return rx.fragment(
         _form(path),
         rx.cond(listing.applied, rx.el.p(rx.foreach(listing.applied, _applied), class_name="applied-filters")),
-        rx.el.nav(
-            rx.el.a("All", href=listing.all_href, aria_current=listing.filters["status"] == ""),
-            rx.foreach(by_row(LiveState.groups), _tab),
-            class_name="list-tabs",
-            aria_label="Status",
-        ),
+        list_tabs(path),
+    )
+
+
+def list_tabs(path: str) -> rx.Component:
+    """Render a tab for each group of incidents. The dashboard also has a tab for the risks."""
+    listing, risks = LiveState.listing, LiveState.risk_list
+    has_risks = path == PATHS["list"]
+    shows_incidents = ~rx.Var.create(risks.is_tab) if has_risks else True
+    of_risks = rx.el.a(
+        "Risks",
+        rx.el.span(risks.total),
+        href=RISKS_TAB,
+        aria_current=risks.is_tab,
+        prevent_scroll_reset=True,
+        id="risks-tab",
+    )
+    return rx.el.nav(
+        rx.el.a("All", href=listing.all_href, aria_current=(listing.filters["status"] == "") & shows_incidents),
+        rx.foreach(by_row(LiveState.groups), _tab),
+        of_risks if has_risks else rx.fragment(),
+        class_name="list-tabs",
+        aria_label="Status",
     )
 
 

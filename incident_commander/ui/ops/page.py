@@ -7,7 +7,7 @@ from ..components.badges import chip
 from ..components.panels import empty, tabs
 from ..dashboard.agents import agents_tab
 from ..dashboard.band import status_band
-from ..dashboard.layout import dashboard, dashboard_buttons
+from ..dashboard.layout import dashboard, dashboard_buttons, introduction
 from . import controls
 from .ai import ai
 from .backtest import backtest, shadow
@@ -22,7 +22,9 @@ from .state import LiveState
 
 def ops() -> rx.Component:
     """Render the dashboard: the incidents, and the agents at work."""
-    return live_page(PATHS["list"], status_band(), page_title("Operations", dashboard_buttons()), dashboard())
+    return live_page(
+        PATHS["list"], status_band(), page_title("Operations", introduction(), dashboard_buttons()), dashboard()
+    )
 
 
 def automation() -> rx.Component:

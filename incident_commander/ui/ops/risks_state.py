@@ -7,6 +7,7 @@ from reflex.event import EventSpec
 
 from ...views.operations import Operations
 from ...views.pages.address import incident_href
+from ...views.pages.risks import snooze_notice
 from ..operator import TOAST, OperatorState, act
 from ..services import running
 from .commands import Form, after
@@ -22,8 +23,7 @@ class RiskState(OperatorState):
             match do:
                 case "snooze-risk":
                     until = after(str(form.get("lasts")), datetime.now(UTC))
-                    await operations.risks.snooze(risk, until, by)
-                    notice = f"The risk is snoozed until {until:%d %b %H:%M} UTC."
+                    notice = snooze_notice(await operations.risks.snooze(risk, until, by), until, datetime.now(UTC))
                 case "dismiss-risk":
                     await operations.risks.dismiss(risk, by)
                     notice = "The risk is dismissed. You can restore it under “Snoozed and dismissed”."

@@ -16,7 +16,7 @@ from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.texts.model_texts import agreement_text, brief_opinion, checks_text, conclusion_text
 from ..model.progress import doing, investigations_at, recent_steps
-from .findings import Finding, finding_of
+from .findings import Finding, finding_of, likelihood
 
 CardState = Literal["idle", "waiting", "working", "done", "incomplete", "failed", "quarantined", "warning"]
 
@@ -71,7 +71,7 @@ class AgentCard(Value):
     Attributes:
         finding: What the agent found or is doing. If the agent is idle and has no finding, this field describes the
             agent's role.
-        confidence: The confidence in the finding as a percentage. It is empty if unknown.
+        confidence: How likely the finding is, and what that percentage refers to. It may be empty.
         setup: The missing setup step that the agent needed, or an empty string.
         steps: Short descriptions of the latest steps of a model's investigation.
         shown: Whether this is the single card that is shown on a phone. That is the card of the working agent, or the
@@ -116,20 +116,13 @@ def with_risk(card: AgentCard, risk: Risk, now: datetime, busy: Collection[str])
     """Show a risk on the prediction agent's card, unless the agent is busy with one of the incidents in `busy`."""
     if card.name != "prediction" or card.state in ("working", "waiting", "quarantined") or card.incident.id in busy:
         return card
-    found = Finding(headline(risk, now), confidence=None if risk.defect else risk.probability)
+    found = Finding(headline(risk, now), confidence="" if risk.defect else likelihood(risk.probability))
     return _with(card.name, "warning", found).updated({"shown": card.shown, "faulty": card.faulty})
 
 
 def followed(records: Sequence[IncidentRecord], urgent: str) -> Sequence[IncidentRecord]:
-    """Return the incidents that the cards show: only the most urgent one, `urgent`, once its response has begun.
-
-    While the agents are not working on that incident, a running practice incident is shown instead, because somebody
-    has started it in order to watch it.
-    """
-    own = [each for each in records if each.incident.id == urgent and each.latest("stage.started")]
-    if not own or is_running(own[0]):
-        return own or records
-    return [each for each in records if each.incident.traits.simulated and is_running(each)] or own
+    """Return the incidents that the cards show: only the most urgent one, `urgent`, once its response has begun."""
+    return [each for each in records if each.incident.id == urgent and each.latest("stage.started")] or records
 
 
 def is_running(record: IncidentRecord) -> bool:
@@ -219,6 +212,6 @@ def _with(name: AgentName, state: CardState, found: Finding, record: IncidentRec
         state_text=found.shortfall or text.sentence(state),
         setup=found.setup,
         finding=shorten(found.text, FINDING_LENGTH, placeholder="…"),
-        confidence="" if found.confidence is None else text.share(found.confidence),
+        confidence=found.confidence,
         incident=IncidentLink.to(record.incident) if record else IncidentLink(),
     )

@@ -18,13 +18,13 @@ class Finding(NamedTuple):
     """A one-sentence summary of what an agent found.
 
     Attributes:
-        confidence: A value from 0 to 1, or None if the agent had no data.
+        confidence: A probability with what it refers to, such as `97% sure of the cause`, or an empty string.
         shortfall: A brief reason why the agent produced no useful result. It is empty if the result was useful.
         setup: The setup step that would fix the shortfall, or an empty string.
     """
 
     text: str
-    confidence: float | None = None
+    confidence: str = ""
     shortfall: str = ""
     setup: str = ""
     failed: bool = False
@@ -37,10 +37,23 @@ def finding_of(name: AgentName, record: IncidentRecord) -> Finding | None:
         return Finding(f"Its last run failed: {runs[-1].error}", failed=True)
     found = _READERS[name](record)
     had_no_metrics = bool(runs) and not runs[0].inputs.get("metric series")
-    if found and found.confidence is None and had_no_metrics and name in ("diagnosis", *_BLIND):
+    if found and had_no_metrics and name in ("diagnosis", *_BLIND) and not _has_result(name, record):
         # The finding of the diagnosis already says what is missing.
         return Finding(_BLIND.get(name, found.text), shortfall="No data", setup="metrics")
     return found
+
+
+def likelihood(probability: float) -> str:
+    """Return the probability of a forecast, as a card shows it."""
+    return f"{text.share(probability)} likely to occur"
+
+
+def _has_result(name: AgentName, record: IncidentRecord) -> bool:
+    """Return whether the detection, prediction or diagnosis agent found something."""
+    if name != "diagnosis":
+        return bool(record.anomalies if name == "detection" else record.predictions)
+    diagnosis = record.diagnosis
+    return bool(diagnosis and (diagnosis.cause or diagnosis.place or best_guess(diagnosis)))
 
 
 def _detection(record: IncidentRecord) -> Finding | None:
@@ -49,20 +62,20 @@ def _detection(record: IncidentRecord) -> Finding | None:
     if not (anomalies := record.anomalies):
         return Finding("No abnormal metric was found.")
     services = some_of(tuple(dict.fromkeys(each.service for each in anomalies)), 2)
-    found = f"Found {text.counted(len(anomalies), 'abnormal metric')} in {services}."
-    return Finding(found, _confidence("detection", record))
+    return Finding(f"Found {text.counted(len(anomalies), 'abnormal metric')} in {services}.")
 
 
 def _diagnosis(record: IncidentRecord) -> Finding | None:
     if (diagnosis := record.diagnosis) is None:
         return None
     if cause := diagnosis.cause:
-        return Finding(f"Root cause: {one_line(diagnosis_title(diagnosis))}.", cause.probability)
+        return Finding(
+            f"Root cause: {one_line(diagnosis_title(diagnosis))}.", f"{text.share(cause.probability)} sure of the cause"
+        )
     said = text.paragraph(f"{one_line(capitalised_title(diagnosis))}.", missing_data(diagnosis))
     if place := diagnosis.place:
-        return Finding(said, place.probability)
-    guess = best_guess(diagnosis)
-    return Finding(said, guess.probability if guess else None, shortfall="Not sure")
+        return Finding(said, f"{text.share(place.probability)} sure of the service")
+    return Finding(said, shortfall="Not sure")
 
 
 def _prediction(record: IncidentRecord) -> Finding | None:
@@ -72,9 +85,9 @@ def _prediction(record: IncidentRecord) -> Finding | None:
         return Finding("No further failure is predicted.")
     first = max(predictions, key=lambda each: (not each.was_already_true, each.probability))
     if first.was_already_true:
-        return Finding(f"Without a fix, this continues: {prediction_words(first)}.", first.probability)
+        return Finding(f"Without a fix, this continues: {prediction_words(first)}.", likelihood(first.probability))
     within = text.time_between(made.occurred_at, first.by)
-    return Finding(f"Without a fix: {prediction_words(first)} within {within}.", first.probability)
+    return Finding(f"Without a fix: {prediction_words(first)} within {within}.", likelihood(first.probability))
 
 
 def _resolution(record: IncidentRecord) -> Finding | None:
@@ -83,13 +96,13 @@ def _resolution(record: IncidentRecord) -> Finding | None:
     if record.latest("rollback.received"):
         return Finding("The fix did not work, so a rollback was performed.", shortfall="No fix")
     if (receipt := record.receipt) and receipt.applied:
-        return Finding(f"Applied: {text.action_text(receipt.action)}.")
+        return Finding(f"Applied{_where(record)}: {text.action_text(receipt.action)}.")
     if not (fixes := [plan for plan in record.plans if plan.action]):
         return Finding("No available action would help.", shortfall="No fix")
     if record.chosen is not None and record.chosen.action is None:
         return Finding("The agents voted to take no action.", shortfall="No fix")
     proposed = f"Proposed: {text.plan_text(fixes[0])}." if len(fixes) == 1 else f"Proposed {len(fixes)} possible fixes."
-    return Finding(proposed, _confidence("resolution", record))
+    return Finding(proposed)
 
 
 def _verification(record: IncidentRecord) -> Finding | None:
@@ -97,7 +110,9 @@ def _verification(record: IncidentRecord) -> Finding | None:
         return None
     passed = sum(each.met for each in outcomes)
     checks = text.counted(len(record.checks) or len(outcomes), "check")
-    return Finding(f"{passed} of {checks} passed.", shortfall="Not met" if passed < len(outcomes) else "")
+    return Finding(
+        f"{passed} of {checks} passed{_where(record)}.", shortfall="Not met" if passed < len(outcomes) else ""
+    )
 
 
 def _communication(record: IncidentRecord) -> Finding | None:
@@ -115,13 +130,12 @@ def _communication(record: IncidentRecord) -> Finding | None:
     return Finding("Nobody was notified of the last update.", shortfall="Not sent", setup="notifications")
 
 
+def _where(record: IncidentRecord) -> str:
+    return " in the simulation" if record.incident.traits.simulated else ""
+
+
 def _runs(name: AgentName, record: IncidentRecord) -> list[AgentRun]:
     return [AgentRun.model_validate(event.payload) for event in record.of_kind("agent.ran") if event.actor == name]
-
-
-def _confidence(name: AgentName, record: IncidentRecord) -> float | None:
-    """Return the agent's confidence in its finding. This value is separate from the confidence of its vote."""
-    return next((run.confidence for run in reversed(_runs(name, record)) if run.stage != "deliberate"), None)
 
 
 _BLIND: dict[AgentName, str] = {

@@ -20,7 +20,7 @@ from ..pages.risks import Risks
 from .cards import agent_cards, followed, is_running, with_risk
 from .health import HealthSummary, health_summary
 from .key_figures import key_figures
-from .situation import Situation
+from .situation import Situation, with_urgent_risks
 from .tiles import AiWork, ai_tiles
 from .vote import vote_view
 
@@ -113,9 +113,10 @@ class Dashboard:
                 self._refresh_at = began + REFRESH_SECONDS if refresh else self._refresh_at
             self._seen = seen
             cards, now = self._work.cards, datetime.now(UTC)
-            if risk := await self._risks.most_urgent(self._operations, self._within, now):
+            if risks := await self._risks.unhandled(self._operations, self._within, now):
+                band = with_urgent_risks(band, risks, now)
                 busy = [key for key, record in self._records.items() if key == urgent or is_running(record)]
-                cards = tuple(with_risk(card, risk, now, busy) for card in cards)
+                cards = tuple(with_risk(card, risks[0], now, busy) for card in cards)
             return self._work | self._totals | OpsView(cards=cards, band=band, outage=outage, outage_plot=plot)
 
     async def _changes_totals(self, unit: Unit, news: dict[EventKind, tuple[int, IncidentId]]) -> bool:
@@ -153,12 +154,15 @@ class Dashboard:
         faults = fault_rows(await operations.faults.live()) if everything else ()
         quarantined = quarantine_rows(await operations.quarantine.held()) if everything else ()
         reset, _ = self._newest.get("agents.reset", (0, None))
+        urgent = self._situation.urgent
+        # Next to a real outage, a practice run's fix and checks would be mistaken for the outage's.
         records = [
             record
             for record in self._records.values()
-            if record.events and (not record.incident.traits.simulated or record.events[0].sequence > reset)
+            if record.events
+            and (not record.incident.traits.simulated or (urgent is None and record.events[0].sequence > reset))
         ]
-        shown = followed(records, self._situation.urgent or "")
+        shown = followed(records, urgent or "")
         vote = vote_view(shown, operations.rule)
         return OpsView(
             cards=agent_cards(shown, [row.voter for row in quarantined], [row.voter for row in faults]),

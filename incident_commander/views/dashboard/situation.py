@@ -1,12 +1,14 @@
 """Follows the most urgent incident, for the status band and the large card at the top of the dashboard."""
 
-from datetime import UTC, datetime
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
 from typing import Literal
 
+from ...analysis.risks import headline as risk_headline
 from ...domain.alert import URGENT
 from ...domain.base import IncidentId, Value
-from ...domain.incident import Incident
 from ...domain.record import IncidentRecord
+from ...domain.risk import Risk
 from ...domain.texts import wording as text
 from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import answer_line
@@ -17,22 +19,27 @@ from ...paging.routes.routing_file import Route
 from ...paging.silences import moment
 from ...response.snapshots import load_snapshot
 from ...store import Unit
-from ...store.incident_list import Group
+from ...store.incident_list import MostUrgent
 from ..charts import ChartView
 from ..operations import Operations
 from ..pages.address import incident_href
 from ..pages.plots import incident_plots
 from .people import on_call_text, people_on_call, upcoming_text
 
+URGENT_WITHIN = timedelta(hours=24)
+"""A risk is urgent if its outage may begin before the next daily summary of risks."""
+
 
 class StatusBand(Value):
     """Whether there is an outage, and who has it.
 
     Attributes:
-        tone: `calm` only if no critical or high-severity incident is open and no approval is pending.
+        tone: `calm` only if no critical or high-severity incident is open, no approval is pending and no risk is
+            urgent.
         href: The page of the most urgent incident. It is empty if nothing is urgent.
         people: Who is on call, and who is paged next.
         unstaffed: Whether on-call has not been set up.
+        risk: The most urgent risk, or an empty string if none is urgent.
     """
 
     tone: Literal["calm", "warning", "critical"] = "calm"
@@ -40,6 +47,7 @@ class StatusBand(Value):
     href: str = ""
     people: str = ""
     unstaffed: bool = False
+    risk: str = ""
 
 
 class OutageView(Value):
@@ -57,7 +65,7 @@ class Situation:
     def __init__(self, operations: Operations, within: tuple[str, ...] | None) -> None:
         self._operations = operations
         self._within = within
-        self._found: tuple[Incident, Group, int] | None = None
+        self._found: MostUrgent | None = None
         self._paging_outdated, self._handed_to = False, ""
         self._routes: tuple[Route, ...] = ()
         self._upcoming: UpcomingPage | None = None
@@ -65,8 +73,8 @@ class Situation:
 
     @property
     def urgent(self) -> IncidentId | None:
-        """The most urgent incident, or None if nothing is urgent or everything urgent is silenced."""
-        return self._found[0].id if self._found and self._found[1] != "quiet" else None
+        """The most urgent incident, even if it is silenced, or None if nothing is urgent."""
+        return self._found.incident.id if self._found else None
 
     async def find(self, unit: Unit) -> bool:
         """Look for the most urgent incident. Return whether it is another one, or is in another state than before."""
@@ -79,6 +87,8 @@ class Situation:
 
     async def read(self, record: IncidentRecord, *, paged: bool) -> None:
         """Read the details of the most urgent incident. `paged` says whether a page may have been sent meanwhile."""
+        if self._found is None or self._found.group == "quiet":
+            return
         database, routing = self._operations.database, self._operations.notifications.routing
         self._handed_to = pending_handover(record)
         if routing.file is not None and (paged or self._paging_outdated):
@@ -87,7 +97,7 @@ class Situation:
             on_call = people_on_call(routing, self._routes, datetime.now(UTC))
             self._upcoming = await upcoming_page(database, routing, record.incident.id, *on_call)
             self._paging_outdated = False
-        if self._found and self._found[0].severity == "critical":
+        if self._found.incident.severity == "critical":
             async with database.read() as unit:
                 plots = incident_plots(record, await load_snapshot(unit, record.incident.id))
             card = _outage(record)
@@ -99,17 +109,27 @@ class Situation:
         people = f"{on_call_text(routing, self._routes, now)} {upcoming_text(self._upcoming, now)}".rstrip()
         band = StatusBand(headline="No urgent incidents", people=people, unstaffed=routing.file is None)
         if self._found is not None:
-            incident, group, count = self._found
-            tone = "critical" if incident.severity == "critical" and group != "quiet" else "warning"
-            headline = _headline(incident, group, count, self._handed_to, now)
+            incident = self._found.incident
+            tone = "critical" if incident.severity == "critical" and self._found.group != "quiet" else "warning"
+            headline = _headline(self._found, self._handed_to, now)
             band = band.updated({"tone": tone, "headline": headline, "href": incident_href(incident.id)})
         return band, *self._card
 
     def _state(self) -> tuple[str, ...]:
         if self._found is None:
             return ()
-        incident, group, _ = self._found
-        return incident.id, incident.severity, incident.taken_by, group
+        incident = self._found.incident
+        return incident.id, incident.severity, incident.taken_by, self._found.group
+
+
+def with_urgent_risks(band: StatusBand, risks: Sequence[Risk], now: datetime) -> StatusBand:
+    """Add the first of the risks whose outage may begin within `URGENT_WITHIN`, and count the others."""
+    urgent = [each for each in risks if each.is_forecast and each.earliest - now <= URGENT_WITHIN]
+    if not urgent:
+        return band
+    label = "Urgent risk" if len(urgent) == 1 else f"{len(urgent):,} urgent risks. Soonest"
+    tone = "warning" if band.tone == "calm" else band.tone
+    return band.updated({"tone": tone, "risk": f"{label}: {risk_headline(urgent[0], now)}"})
 
 
 def _outage(record: IncidentRecord) -> OutageView:
@@ -123,19 +143,33 @@ def _outage(record: IncidentRecord) -> OutageView:
     )
 
 
-def _headline(incident: Incident, group: Group, count: int, handed_to: str, now: datetime) -> str:
-    kind = "critical" if incident.severity == "critical" else f"{incident.severity}-severity"
-    incidents = text.counted(count, f"{kind} incident")
-    if incident.severity not in URGENT:
-        return f"{incidents}, {'silenced' if group == 'quiet' else 'waiting for approval'}"
-    minutes = int((now - min(incident.began_at, incident.opened_at)).total_seconds() // 60)
-    age = text.duration(60 * minutes) if minutes > 0 else "under 1 min"
-    if group == "quiet":
-        state = "silenced"
-    elif incident.status == "awaiting_approval":
-        state = "waiting for approval"
-    elif handed_to:
-        state = f"handed over to {handed_to}, who has not acknowledged it"
+def _headline(found: MostUrgent, handed_to: str, now: datetime) -> str:
+    severity = found.incident.severity
+    incidents = text.counted(
+        found.count, "critical incident" if severity == "critical" else f"{severity}-severity incident"
+    )
+    state = _progress(found, handed_to)
+    if severity in URGENT:
+        minutes = int((now - min(found.incident.began_at, found.incident.opened_at)).total_seconds() // 60)
+        state = f"{text.duration(60 * minutes) if minutes > 0 else 'under 1 min'}, {state}"
+    if found.count == 1:
+        headline = f"{incidents}, {state}"
+    elif found.silenced == found.count:
+        headline = f"{incidents}, all silenced"
     else:
-        state = f"acknowledged by {incident.taken_by}" if incident.taken_by else "not acknowledged"
-    return f"{incidents}, {age}, {state}" if count == 1 else f"{incidents}. Most urgent: {age}, {state}"
+        silenced = f" ({found.silenced:,} silenced)" if found.silenced else ""
+        headline = f"{incidents}{silenced}. Most urgent: {state}"
+    if severity != "critical" and found.silenced_critical:
+        return f"{headline}. Also open: {text.counted(found.silenced_critical, 'silenced critical incident')}"
+    return headline
+
+
+def _progress(found: MostUrgent, handed_to: str) -> str:
+    incident = found.incident
+    if found.group == "quiet":
+        return "silenced"
+    if incident.status == "awaiting_approval":
+        return "waiting for approval"
+    if handed_to:
+        return f"handed over to {handed_to}, who has not acknowledged it"
+    return f"acknowledged by {incident.taken_by}" if incident.taken_by else "not acknowledged"

@@ -1,6 +1,6 @@
 """Builds the tiles of the AI services.
 
-If an AWS service is not used, its tile says so first. The work of its local equivalent is only a detail.
+If an AWS service is not used, its place is taken by a tile for the local equivalent, which has a name of its own.
 
 A tile counts real incidents. If there are no real incidents yet, it counts practice incidents and is labelled
 accordingly. Real and practice incidents are never added together.
@@ -23,7 +23,6 @@ from ..ai import MODELS
 from ..usage import UsageReport
 
 SHOWN_LINES = 3
-NOT_CONNECTED = "Not connected"
 
 
 class TileLine(Value):
@@ -46,6 +45,13 @@ class Tile(Value):
     value: str = ""
     note: str = ""
     lines: tuple[TileLine, ...] = ()
+
+
+_NO_MODEL = Tile(
+    name="no-model",
+    value="No model in use",
+    note="A model is optional. It investigates causes that the built-in analysis cannot find.",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,9 +99,12 @@ def _q_business(work: AiWork) -> Tile:
 
 
 def _local_search(work: AiWork) -> Tile:
+    if any(each.mode == "off" for each in work.learned):
+        return Tile(name="local-search", value="Off", note="Past incidents are not searched, because memory is off.")
     practice, recalls = _real_first(work.recalls)
     similar = f"{len(Recalled.model_validate(recalls[0].payload).similar):,}" if recalls else ""
-    return _not_connected("q-business", "Past incidents are searched locally.", practice, {"Local matches": similar})
+    lines = _lines({"Latest practice matches" if practice else "Latest matches": similar})
+    return Tile(name="local-search", value="Ready", note="Each diagnosis searches your past incidents.", lines=lines)
 
 
 def _nova(work: AiWork) -> Tile:
@@ -120,8 +129,12 @@ def _local_speed(work: AiWork) -> Tile:
     practice, events = _real_first(work.runs)
     runs = (AgentRun.model_validate(event.payload) for event in events)
     durations = [run.duration_ms for run in runs if not run.error and run.stage != "deliberate"]
-    median = text.milliseconds(median_low(durations)) if durations else ""
-    return _not_connected("nova", "Local analysis runs instead.", practice, {"Local analysis, median": median})
+    return Tile(
+        name="local-analysis",
+        practice=practice and bool(durations),
+        value=f"{text.milliseconds(median_low(durations))} per step" if durations else "Ready",
+        note="Statistics and rules find root causes, without a language model.",
+    )
 
 
 def _memory(work: AiWork) -> Tile:
@@ -131,7 +144,7 @@ def _memory(work: AiWork) -> Tile:
     aws, world, rows = _of_aws("memory", work, "Agent memory")
     tile = Tile(name="memory", source=aws.source if work.is_on("Agent memory") else "Local")
     if (learned := _learned(work)) is None:
-        return tile.updated({"note": "Incidents are stored here after they end."})
+        return tile.updated({"value": "Ready", "note": "Incidents are stored here after they end."})
     worked = sum(each.proven for each in learned.patterns)
     tried = worked + sum(each.refuted for each in learned.patterns)
     stored = sum(row.calls - row.failed for row in rows if row.task == "remember")
@@ -152,7 +165,7 @@ def _memory(work: AiWork) -> Tile:
 
 def _usage(work: AiWork) -> Tile:
     if not work.is_on(*ENDPOINT_SERVICES):
-        return _spending(work, "bedrock", *MODELS) if work.is_on(*MODELS) else _local_usage(work)
+        return _spending(work, "bedrock", *MODELS) if work.is_on(*MODELS) else _NO_MODEL
     tile, tokens = _spending(work, "model", *ENDPOINT_SERVICES), work.usage.day_tokens
     if tokens is not None and tokens.used:
         note = f"The budget is {tokens.limit:,} tokens a day, because the model has no known price."
@@ -183,17 +196,6 @@ def _spending(work: AiWork, name: str, *services: AiService | EndpointService) -
             "lines": _lines(lines) if rows else (),
         }
     )
-
-
-def _local_usage(work: AiWork) -> Tile:
-    practice, events = _real_first(work.runs)
-    runs = f"{len(events):,}" if events else ""
-    return _not_connected("bedrock", "No Bedrock model is called.", practice, {"Recent local runs": runs})
-
-
-def _not_connected(name: str, note: str, practice: bool, local_work: dict[str, str]) -> Tile:
-    lines = _lines(local_work)
-    return Tile(name=name, practice=practice and bool(lines), value=NOT_CONNECTED, note=note, lines=lines)
 
 
 def _of_aws(

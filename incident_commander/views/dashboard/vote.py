@@ -7,23 +7,25 @@ from typing import Literal
 from ...domain.ballot import VOTERS, QuorumRule
 from ...domain.base import Value
 from ...domain.record import IncidentRecord
-from ...domain.texts import wording as text
 from ..decision import QuorumView, VoteRow, count_view, quorum_view
 from .cards import FINDING_LENGTH, TITLE_LENGTH, IncidentLink, is_running
 
-_BALLOTS = {"for": "Agrees", "abstained": "Abstained", "rejected": "Not counted", "missing": "No vote"}
+_BALLOTS = {
+    "for": "Agrees",
+    "other": "Disagrees",
+    "abstained": "Abstained",
+    "rejected": "Not counted",
+    "missing": "No vote",
+}
 
 
 class BallotCell(Value):
-    """One agent's ballot.
-
-    `state` is one of the states of `VoteRow`, or `pending`. `confidence` is empty if the agent has not chosen a plan.
-    """
+    """One agent's ballot. `state` is one of the states of `VoteRow`, or `pending`."""
 
     voter: str
     state: str
     text: str
-    confidence: str = ""
+    detail: str = ""
 
 
 class VoteView(Value):
@@ -53,7 +55,6 @@ def vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> VoteView:
     quorum, started = quorum_view(record, rule), record.stage_event("stage.started", "deliberate")
     if _is_voting(record) and started and started.payload.get("round", 1) != quorum.round:
         quorum = count_view(quorum.round + 1, {}, None, record.plan, rule)
-    confidences = {str(each.ballot.voter): each.ballot.judgement.confidence for each in record.ballots}
     nothing = "Waiting for the first vote." if quorum.state == "voting" else "No plan received a vote."
     return VoteView(
         state=quorum.state,
@@ -61,7 +62,7 @@ def vote_view(records: Sequence[IncidentRecord], rule: QuorumRule) -> VoteView:
         incident=IncidentLink.to(record.incident),
         plan=shorten(quorum.leading_plan, FINDING_LENGTH, placeholder="…") or nothing,
         outcome=_outcome(quorum),
-        ballots=tuple(_cell(row, quorum, confidences.get(row.voter)) for row in quorum.votes),
+        ballots=tuple(_cell(row, quorum) for row in quorum.votes),
     )
 
 
@@ -82,9 +83,8 @@ def _outcome(quorum: QuorumView) -> str:
     return f"No decision: {quorum.leading} of {quorum.n}, {quorum.required} needed"
 
 
-def _cell(row: VoteRow, quorum: QuorumView, confidence: float | None) -> BallotCell:
+def _cell(row: VoteRow, quorum: QuorumView) -> BallotCell:
     if row.state == "missing" and quorum.state == "voting":
         return BallotCell(voter=row.voter, state="pending", text="Voting")
-    known = text.share(confidence) if confidence is not None and row.state in ("for", "other") else ""
-    said = f"Prefers: {shorten(row.choice, TITLE_LENGTH)}" if row.state == "other" else _BALLOTS[row.state]
-    return BallotCell(voter=row.voter, state=row.state, text=said, confidence=known)
+    detail = f"Prefers: {shorten(row.choice, TITLE_LENGTH)}" if row.state == "other" else ""
+    return BallotCell(voter=row.voter, state=row.state, text=_BALLOTS[row.state], detail=detail)

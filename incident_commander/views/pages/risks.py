@@ -13,6 +13,7 @@ from ...domain.incident import Incident
 from ...domain.plan import Action
 from ...domain.risk import Risk, TrackedRisk
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local, local_time, zone_name
 from ...domain.time_slices import in_slices
 from ...risks.listing import one_per_resource
 from ...risks.service import ScanSource
@@ -22,14 +23,27 @@ from ..operations import Operations
 from .address import MORE_RISKS, Address, incident_href
 from .background import Background
 
+RISKS_TAB = Address("list").changed(risks=MORE_RISKS[0]).href
 SOONEST = 3
-"""The number of risks that are listed until the viewer asks for more."""
+"""The number of risks that are listed below the incidents. The Risks tab lists more."""
+SNOOZES = {
+    "15 minutes": timedelta(minutes=15), "1 hour": timedelta(hours=1), "4 hours": timedelta(hours=4),
+    "1 day": timedelta(days=1), "1 week": timedelta(weeks=1),
+}  # fmt: skip
+_USUAL_SNOOZE = timedelta(days=1)
 REST_FACTOR = 20
 """The risks are read again only after the duration of the previous read, multiplied by this factor."""
 _DEFECT_DUE = timedelta(days=1)
 """A defect has no time of failure. It is listed as if it were due after this time."""
 _RESULTS = {"verifying": "Being verified", "verified": "Verified", "failed": "Did not work"}
 _STEPS = 120
+
+
+class Snoozes(Value):
+    """The durations for which a risk can be snoozed, and the one that is chosen by default."""
+
+    options: tuple[str, ...] = ()
+    chosen: str = ""
 
 
 class RiskRow(Value):
@@ -57,6 +71,7 @@ class RiskRow(Value):
     offer: str = ""
     fix_state: str = ""
     fix_href: str = ""
+    snoozes: Snoozes = Snoozes()
 
 
 Rows = tuple[RiskRow, ...]
@@ -76,12 +91,16 @@ class RiskList(Value):
     """What surrounds the rows.
 
     Attributes:
-        summary: The number of risks, or why there is none. If it is empty, the list is not shown.
+        summary: The number of risks, or why there is none. If it is empty, only the Risks tab shows the list.
+        total: The number of risks that are neither snoozed nor dismissed.
+        is_tab: Whether the list is shown instead of the incidents.
         folded: The number of snoozed and dismissed risks.
         more_href: The address that lists more risks, if there are more.
     """
 
     summary: str = ""
+    total: int = 0
+    is_tab: bool = False
     folded: int = 0
     more_href: str = ""
     sources: tuple[SourceRow, ...] = ()
@@ -104,12 +123,12 @@ class Risks:
         self._is_expired = True
         self._sources.due.clear()
 
-    async def most_urgent(
+    async def unhandled(
         self, operations: Operations, within: tuple[str, ...] | None, now: datetime
-    ) -> TrackedRisk | None:
-        """Return the soonest risk that nobody has snoozed, dismissed or fixed."""
+    ) -> list[TrackedRisk]:
+        """Return the risks that nobody has snoozed, dismissed or fixed, the soonest first."""
         found = await self._read(operations, within, now)
-        return next((each for each in found if not (each.fixed_at or _folded(each, now))), None)
+        return [each for each in found if not (each.fixed_at or each.is_set_aside(now))]
 
     async def views(self, operations: Operations, address: Address, now: datetime) -> tuple[RiskList, Rows, Rows]:
         """Return the list, its rows, and its folded rows. Only viewers of all services see the sources."""
@@ -131,8 +150,10 @@ class Risks:
         notes = [f"{failing} with a problem"] * bool(failing) + [f"{off} switched off"] * bool(off)
         listing = RiskList(
             summary=summary if found or sources else "",
+            total=len(active),
+            is_tab=bool(address.get("risks")),
             folded=len(folded),
-            more_href=address.changed(risks=more, page=address.get("page")).href if more else "",
+            more_href=Address("list").changed(risks=more).href if more else "",
             sources=tuple(map(_source_row, sources)),
             sources_note=", ".join([f"Sources: {len(sources)}", *notes]),
         )
@@ -175,7 +196,7 @@ class Risks:
             evidence=risk.evidence,
             advice=risk.advice,
             plot=risk_plot(risk),
-            note=f"Fixed by {risk.fixed_by} on {risk.fixed_at:%d %b at %H:%M} UTC" if is_fixed else "",
+            note=f"Fixed by {risk.fixed_by} on {_moment(risk.fixed_at)}" if is_fixed and risk.fixed_at else "",
             is_fixed=is_fixed,
             can_confirm=risk.fixed_at is None,
             can_undo=risk.is_fixed_by_hand,
@@ -183,7 +204,28 @@ class Risks:
             offer=text.action_text(offer) if offer and not is_busy else "",
             fix_state=_RESULTS.get(risk.fix_result, text.status_words(fix)) if fix else "",
             fix_href=incident_href(fix.id) if fix else "",
+            snoozes=_snoozes(risk, now),
         )
+
+
+def snooze_notice(risk: TrackedRisk, asked_until: datetime, now: datetime) -> str:
+    """Say how long a risk that was just snoozed stays so, and why if that is shorter than was asked for."""
+    until = risk.snoozed_until
+    if until is None or until <= now:
+        return "The risk was not snoozed, because the outage may begin at any moment."
+    snoozed = f"The risk is snoozed until {_moment(until)}."
+    return (
+        f"{snoozed} The snooze was shortened so that it ends before the outage is due."
+        if until < asked_until
+        else snoozed
+    )
+
+
+def _snoozes(risk: Risk, now: datetime) -> Snoozes:
+    """Return the snoozes that end before the outage is due."""
+    options = tuple(name for name, lasts in SNOOZES.items() if risk.snooze_end(now + lasts, now) == now + lasts)
+    chosen = next((name for name in reversed(options) if SNOOZES[name] <= _USUAL_SNOOZE), "")
+    return Snoozes(options=options, chosen=chosen)
 
 
 def _folded(risk: TrackedRisk, now: datetime) -> str:
@@ -191,7 +233,11 @@ def _folded(risk: TrackedRisk, now: datetime) -> str:
     if risk.dismissed_by:
         return f"Dismissed by {risk.dismissed_by}"
     until = risk.snoozed_until
-    return f"Snoozed until {until:%d %b %H:%M} UTC" if until and until > now else ""
+    return f"Snoozed until {_moment(until)}" if until and until > now else ""
+
+
+def _moment(at: datetime) -> str:
+    return local_time(at, "%d %b at %H:%M")
 
 
 def _source_row(source: ScanSource) -> SourceRow:
@@ -199,7 +245,7 @@ def _source_row(source: ScanSource) -> SourceRow:
     return SourceRow(
         name=source.name,
         is_on=source.is_on,
-        scanned=f"Last scanned on {last:%d %b at %H:%M} UTC" if last else "Not scanned yet",
+        scanned=f"Last scanned on {_moment(last)}" if last else "Not scanned yet",
         problem=source.problem,
         cost="" if cost is None else f"Scans cost an estimated {text.usd(cost)} a month",
     )
@@ -228,12 +274,12 @@ def risk_plot(risk: Risk) -> ChartView:
     expected = Curve(name="expected", tone="human", path="", area=f"M{left:.0f} 0H{right:.0f}V{HEIGHT:g}H{left:.0f}Z")
 
     def clock(at: float, form: str = "%d %b %H:%M") -> str:
-        return datetime.fromtimestamp(at, UTC).strftime(form)
+        return local(datetime.fromtimestamp(at, UTC)).strftime(form)
 
     form = "%d %b" if span > 3 * 86400 else "%a %H:%M"
     return chart.updated(
         {
-            "axis": "UTC",
+            "axis": zone_name(risk.at),
             "bands": (Curve(name=f"limit {limit}", tone="limit", path="", area=""), expected),
             "curves": tuple(curve.updated({"area": ""}) for curve in chart.curves),
             "time_ticks": tuple(Tick(at=at, text=clock(start + span * at / 100, form)) for at in (10, 30, 50, 70, 90)),

@@ -226,7 +226,6 @@ def _vote(ballot: ReplayedBallot, leading: str) -> VoteRow:
             "state": state,
             "state_text": said,
             "choice": ballot.plan or "",
-            "confidence_text": "" if ballot.confidence is None else f"confidence {text.share(ballot.confidence)}",
             "reason": ballot.reason,
             "heard": ballot.heard,
         }

@@ -176,6 +176,11 @@ def test_an_export_and_an_unchanged_form_lose_nothing():
         assert [submitted(kind, name) for name in names] == [file] * len(names)
 
 
+def test_the_route_form_sets_the_working_hours_outside_which_risks_page():
+    route = submitted("route", "2", page_risks_outside="Mon-Fri 09:00-17:00 UTC").routes[1]
+    assert [each.written for each in route.page_risks_outside] == ["Mon-Fri 09:00-17:00 UTC"]
+
+
 def test_forms_add_and_remove_entries():
     ana = submitted("person", "ana", **{"remove-1": "on"}).people["ana"]
     assert (ana.notify, ana.then) == (("json://127.0.0.1:9/s3cret-sms",), ())

@@ -70,11 +70,11 @@ def test_the_agents_work_one_after_another_and_wait_for_their_turn():
 
 def test_each_card_has_its_own_finding_and_a_confidence_only_where_there_is_one():
     found = {card.name: (card.finding, card.confidence) for card in agent_cards([record(RESPONSE)])}
-    assert found["detection"] == ("Found 1 abnormal metric in orders-db.", "90%")
-    assert (story.DATABASE in found["diagnosis"][0], found["diagnosis"][1]) == (True, "86%")
-    assert (story.CHECKOUT in found["prediction"][0], found["prediction"][1]) == (True, "78%")
-    assert found["resolution"][0].startswith("Applied: ")
-    assert found["verification"] == ("1 of 2 checks passed.", "")
+    assert found["detection"] == ("Found 1 abnormal metric in orders-db.", "")
+    assert (story.DATABASE in found["diagnosis"][0], found["diagnosis"][1]) == (True, "86% sure of the cause")
+    assert (story.CHECKOUT in found["prediction"][0], found["prediction"][1]) == (True, "78% likely to occur")
+    assert found["resolution"][0].startswith("Applied in the simulation: ")
+    assert found["verification"] == ("1 of 2 checks passed in the simulation.", "")
     assert found["communication"] == ("The postmortem is ready.", "")
 
 
@@ -110,7 +110,8 @@ def test_an_incident_without_telemetry_changes_only_the_card_of_the_agent_that_w
 def test_the_vote_fills_ballot_by_ballot():
     votes = [vote for moment in moments() if (vote := vote_view([moment], story.RULE)).state != "none"]
     assert [sum(cell.state != "pending" for cell in vote.ballots) for vote in votes[:7]] == [0, 1, 2, 3, 4, 5, 5]
-    assert [(cell.text, cell.confidence) for cell in votes[-1].ballots] == [("Agrees", "80%")] * 4 + [("Abstained", "")]
+    assert [cell.text for cell in votes[-1].ballots] == ["Agrees"] * 4 + ["Abstained"]
+    assert "%" not in votes[-1].model_dump_json()
     assert (votes[0].current, votes[-1].current, votes[-1].outcome) == (True, False, "4 of 5 agree")
 
 

@@ -106,9 +106,24 @@ async def test_key_figures_are_those_of_the_results_with_their_trend_and_without
     found = {each.key: each for each in await key_figures(results, now)}
     mttr = found["mttr"]
     assert (await results.of(period_of("7d", now))).live.figures["mttr"].value == 15 * 60
-    assert (mttr.value, mttr.note, mttr.tone) == ("15 min", "Down 50% from the prior week", "better")
+    assert (mttr.value, mttr.note, mttr.tone) == ("15 min", "2 outages, down 50% week over week", "better")
     assert mttr.days == (0, 0, 0, 0, 0, 100, 50)
     assert (found["handled"].value, found["handled"].tone, found["cost_avoided"].value) == ("2", "neutral", "")
+
+
+async def test_mttr_counts_the_same_outages_as_the_time_to_recovery_and_says_how_many(team):
+    database, now = team.commander.database, ledgers.START + timedelta(hours=20)
+
+    async def mttr():
+        (figure,) = (each for each in await key_figures(LedgerResults(database), now) if each.key == "mttr")
+        return figure.label, figure.value, figure.note
+
+    await ledgers.write(database, *ledgers.incident("warning", 0, 720, severity="medium"))
+    assert await mttr() == ("MTTR of warnings", "12 h", "1 warning, from start to resolution")
+    await ledgers.write(database, *ledgers.incident("outage", 0, 10))
+    assert await mttr() == ("MTTR of outages", "10 min", "1 outage, from start to resolution")
+    of_all = (await LedgerResults(database).of(period_of("7d", now))).live.figures["mttr"]
+    assert (of_all.value, of_all.detail.endswith("(2 incidents of any severity).")) == (365 * 60, True)
 
 
 async def test_durations_are_shown_only_when_they_are_final(team):
@@ -128,6 +143,7 @@ async def test_durations_are_shown_only_when_they_are_final(team):
         compared.updated({"payload": compared.payload | measured}), ledgers.event("drill", "postmortem.written", 8)
     )
     assert [(each.value, each.practice) for each in final[:2]] == [("2 min 30 s", True), ("16 min", True)]
+    assert final[1].note == "1 incident, undetected for 10 min"
     assert (await after(*ledgers.incident("drill-2", 20, 1), shown=final))[:2] == final[:2]
 
 
@@ -143,6 +159,7 @@ async def test_durations_are_shown_only_when_they_are_final(team):
 )
 async def test_reset_clears_faults_and_practice_and_releases_only_what_was_confirmed(team, form, problem, held):
     operations, real = team.commander.operations, await team.incident("cart")
+    await close(team, real)
     run = await operations.start_scenario("memory_leak", 1)
     await operations.faults.inject("diagnosis", "lie", "Ada", "a drill")
     caught = Quarantined(

@@ -12,6 +12,7 @@ from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.reading import Pages
 from tests.access.team import team_in
 from tests.store.databases import incident
+from tests.ui import story
 
 from .test_reading import close, respond
 
@@ -99,6 +100,39 @@ async def test_the_agents_and_the_band_follow_the_most_urgent_incident_that_the_
         outage,
         "2 critical incidents. Most urgent: 1 min, not acknowledged",
     )
+
+
+async def test_the_band_counts_silenced_critical_incidents(team):
+    first, second = await team.incident("cart"), await team.incident("billing")
+    pages, later = Pages(team.commander.operations, None), datetime.now(UTC) + timedelta(hours=1)
+    for key, change, headline in (
+        (first, {"snoozed_until": later}, "2 critical incidents (1 silenced). Most urgent: 1 min, not acknowledged"),
+        (
+            second,
+            {"severity": "high"},
+            "1 high-severity incident, 1 min, not acknowledged. Also open: 1 silenced critical incident",
+        ),
+        (second, {"severity": "critical", "snoozed_until": later}, "2 critical incidents, all silenced"),
+    ):
+        await edit(team, key, **change)
+        assert (await pages.dashboard()).band.headline == headline
+
+
+async def test_the_cards_and_the_vote_show_no_practice_while_a_real_outage_is_open_even_if_it_is_silenced(team):
+    async with team.commander.database.write() as unit:
+        await unit.incidents.add(story.incident(stage=None))
+    await respond(team, story.ID)
+    pages = Pages(team.commander.operations, None)
+
+    async def shows_practice():
+        view = await pages.dashboard()
+        return {any(card.incident.practice for card in view.cards), view.vote.incident.practice}
+
+    assert await shows_practice() == {True}
+    outage = await team.incident("cart")
+    assert await shows_practice() == {False}
+    await edit(team, outage, snoozed_until=datetime.now(UTC) + timedelta(hours=1))
+    assert await shows_practice() == {False}
 
 
 async def test_only_old_unacknowledged_warnings_are_folded_and_only_without_a_filter(team):

@@ -14,19 +14,22 @@ def tiles(settings, *calls, runs=(), paused=()):
     return {tile.name: tile for tile in ai_tiles(AiWork(configured(settings), paused, reported(*calls), (), runs, ()))}
 
 
-def test_without_aws_and_without_work_every_tile_is_local_and_has_no_figure():
+def test_without_aws_and_without_work_every_tile_is_local_and_has_no_aws_name():
     assert [(tile.source, tile.lines) for tile in tiles({}).values()] == [("Local", ())] * 4
-    assert [tile.value for tile in tiles({}).values()] == ["Not connected", "Not connected", "", "Not connected"]
+    assert {name: tile.value for name, tile in tiles({}).items()} == {
+        "local-search": "Ready",
+        "local-analysis": "Ready",
+        "memory": "Ready",
+        "no-model": "No model in use",
+    }
 
 
 def test_local_work_counts_practice_incidents_only_until_there_is_a_real_one():
     (practice,) = story.events(("agent.ran", "detection", story.json(story.RUN), 0))
     real = practice.updated({"clock": "wall", "payload": story.json(story.RUN.updated({"duration_ms": 12.0}))})
     before, after = tiles({}, runs=[practice] * 2), tiles({}, runs=[practice, real, practice])
-    assert [
-        (each["nova"].value, each["nova"].lines[0].value, each["bedrock"].lines[0].value, each["nova"].practice)
-        for each in (before, after)
-    ] == [("Not connected", "84 ms", "2", True), ("Not connected", "12 ms", "1", False)]
+    shown = [(each["local-analysis"].value, each["local-analysis"].practice) for each in (before, after)]
+    assert shown == [("84 ms per step", True), ("12 ms per step", False)]
 
 
 def test_nova_shows_the_latency_of_each_model_and_the_saving_against_claude():
@@ -37,7 +40,7 @@ def test_nova_shows_the_latency_of_each_model_and_the_saving_against_claude():
     nova = found["nova"]
     assert (nova.source, nova.practice, nova.value) == ("AWS", False, "$2.00 saved")
     assert [(line.name, line.value) for line in nova.lines] == [("Micro, median", "120 ms"), ("Pro, median", "900 ms")]
-    assert (found["bedrock"].value, found["q-business"].source) == ("$0.00035 today", "Local")
+    assert (found["bedrock"].value, found["local-search"].source) == ("$0.00035 today", "Local")
 
 
 def test_a_stand_in_and_a_paused_service_are_not_shown_as_aws():

@@ -80,10 +80,10 @@ async def test_who_has_to_act_comes_first_and_long_groups_have_pages(database):
 
 async def test_the_most_urgent_incident_and_a_responders_own_are_found(database):
     async with database.read() as unit:
-        found, group, _ = await unit.incident_list.most_urgent(None, Moment(NOW))
+        found = await unit.incident_list.most_urgent(None, Moment(NOW))
         own = await unit.incident_list.counts(Filters(responder=Responder(("ADA",), "ada")), Moment(NOW))
         assert await unit.incident_list.most_urgent(("mail",), Moment(NOW)) is None
-    assert (found.id, group) == ("bad", "needs_you")
+    assert (found.incident.id, found.group) == ("bad", "needs_you")
     assert {name: total for name, total in own.items() if total} == {"needs_you": 1, "taken": 1}
 
 

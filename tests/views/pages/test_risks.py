@@ -79,6 +79,35 @@ async def test_the_soonest_risks_are_listed_and_viewers_see_only_their_services(
     assert prediction(await pages.dashboard(("search",))).state == "idle"
 
 
+async def test_the_tab_counts_the_risks_and_the_band_shows_those_that_are_due_within_a_day(team):
+    pages = await pages_with(team, filling_disk("later", 60), filling_disk("dismissed", 2, dismissed_by="Ada"))
+    band = (await pages.dashboard()).band
+    assert (band.tone, band.risk) == ("calm", "")
+
+    pages = await pages_with(team, filling_disk("db", 7))
+    band, tab = (await pages.dashboard()).band, await pages.page(Address.of("/ops", {"risks": "20"}))
+    assert (band.tone, band.risk) == ("warning", f"Urgent risk: {tab.risks[0].headline}")
+    assert (tab.risk_list.total, tab.risk_list.is_tab) == (2, True)
+    assert (await pages.dashboard(("later",))).band.risk == ""
+
+
+async def test_only_snoozes_that_end_before_the_outage_are_offered_and_a_longer_one_is_shortened(team):
+    risk = filling_disk("db", 7)
+    pages = await pages_with(team, filling_disk("now", -0.1), risk, filling_disk("later", 300))
+    offered = [(row.snoozes.chosen, row.snoozes.options[-1:]) for row in (await pages.page(Address("list"))).risks]
+    assert offered == [("", ()), ("4 hours", ("4 hours",)), ("1 day", ("1 week",))]
+
+    async def snooze(name):
+        until = (risk.at + timedelta(days=1)).isoformat()
+        return (await team.operator.post(f"/api/risks/risk-{name}/snooze", json={"until": until})).json()
+
+    shortened = await snooze("db")
+    assert datetime.fromisoformat(shortened["snoozed_until"]) == risk.earliest - timedelta(hours=1)
+    assert "was shortened" in shortened["notice"]
+    assert "shortened" not in (await snooze("later"))["notice"]
+    assert "was not snoozed" in (await snooze("now"))["notice"]
+
+
 async def test_sources_are_shown_with_their_cost_and_a_slow_one_holds_up_no_page(team):
     pages, answer = await pages_with(team), asyncio.Event()
 

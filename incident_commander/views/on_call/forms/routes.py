@@ -31,12 +31,20 @@ def route_form(draft: Draft, subject: str) -> Form:
         *later,
         FormField(name="take_within_minutes", label="Minutes between steps", kind="number", value=wait),
         select("repeat", "Repeat the steps", repeat, ({repeat: f"{repeat} times"} | _REPEATS).items()),
+        FormField(
+            name="page_risks_outside",
+            label="Working hours (optional). A risk pages if its outage is due before they next begin.",
+            value="; ".join(route.get("page_risks_outside", ())),
+            example=HOURS_EXAMPLE,
+            wide=True,
+        ),
     ]
 
     def apply(answers: Answers) -> None:
         answers.copy_to(route, services=listed, environments=listed, matchers=str, take_within_minutes=number)
         answers.copy_to(route, severities=lambda written: listed(written.lower()), hours=lambda h: listed(h, ";"))
         answers.copy_to(route, repeat=lambda times: times == "true" or number(times))
+        answers.copy_to(route, page_risks_outside=lambda hours: listed(hours, ";"))
         set_steps(route, *([answers[each.name] for each in step if answers[each.name]] for step in (first, later)))
         if not is_last:
             if subject:
