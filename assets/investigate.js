@@ -1,5 +1,5 @@
 // The browser's part of the Investigate tab: the cursor, dragging over a time range, the search fields, and the first tab.
-import { createElement as h, useEffect, useLayoutEffect, useRef, useState } from "react";
+import { Fragment, createElement as h, useEffect, useLayoutEffect, useRef, useState } from "react";
 import { useLocation, useNavigate } from "react-router";
 
 const TYPING_PAUSE_MS = 300;
@@ -7,12 +7,12 @@ const MIN_DRAG_PIXELS = 8; // a shorter movement is a click or a tap
 const MARKER_REACH_PERCENT = 1.5; // how near the cursor must be to an event
 const KEY_STEPS_PERCENT = { ArrowLeft: -1, ArrowRight: 1, PageDown: -10, PageUp: 10, Home: -100, End: 100 };
 
-// Returns a function that changes parameters of the address. Like the links of the tab, it drops the linked item.
+// Returns a function that changes parameters of the address. Like the links of the tab, it lets the filters apply to all rows.
 function useSelect() {
   const navigate = useNavigate();
   return (changes, options) => {
     const query = new URLSearchParams(window.location.search);
-    for (const [name, value] of Object.entries({ item: "", cite: "", ...changes })) {
+    for (const [name, value] of Object.entries({ item: "", cite: "", open: "", ...changes })) {
       value ? query.set(name, value) : query.delete(name);
     }
     navigate({ search: query.toString() }, { preventScrollReset: true, ...options });
@@ -22,28 +22,60 @@ function useSelect() {
 export function Board({ axis, focused, minSeconds, children }) {
   const board = useRef(null);
   const latest = useRef(null);
-  const { key, search } = useLocation();
+  const { key, search, state } = useLocation();
+  const query = new URLSearchParams(search);
   latest.current = { axis, minSeconds, select: useSelect(), navigate: useNavigate() };
 
+  useSteadyScrolling(board, key, axis);
   useEffect(() => listen(board.current, latest), []);
   useEffect(() => showCursor(board.current, axis, null), [axis.start, axis.end]);
-  useLayoutEffect(() => {
-    // If a filter made the page shorter than the part that is scrolled past, the browser would scroll up.
-    const visibleHeight = window.innerHeight - board.current.getBoundingClientRect().top;
-    board.current.style.minHeight = window.scrollY > 0 ? `${Math.max(0, visibleHeight)}px` : "";
-  }, [key]);
+  useEffect(() => highlight(board.current, query.get("q") ?? ""), [axis]); // each update from the server has a new `axis`
   useEffect(() => {
-    const query = new URLSearchParams(search);
-    if (focused && (query.get("item") === focused || query.has("cite"))) reveal(focused);
+    for (const id of query.get("open")?.split(",") ?? []) rowOf(id)?.querySelector("details").toggleAttribute("open", true);
+  }, []);
+  useEffect(() => {
+    if (focused && !state?.toggled && (query.get("item") === focused || query.has("cite"))) reveal(rowOf(focused));
   }, [focused, key]);
 
   const style = { "--onset": `${axis.onset}%`, "--alert": `${axis.alert}%` };
-  const marks = { "data-alert-first": axis.alert < axis.onset, "data-marks-right": Math.max(axis.alert, axis.onset) > 92 };
-  return h("div", { ref: board, id: "board", className: "panel", style, ...marks }, children);
+  return h("div", { ref: board, id: "board", className: "panel", style, "data-alert-first": axis.alert < axis.onset }, children);
 }
 
-function reveal(id) {
-  const row = document.getElementById(`item-${id}`);
+// If a filter made the page shorter, the browser would scroll up. So the board keeps reaching to the end of the window.
+function useSteadyScrolling(board, addressKey, data) {
+  const awaitsData = useRef(false);
+  useLayoutEffect(() => {
+    const visibleHeight = window.innerHeight - board.current.getBoundingClientRect().top;
+    board.current.style.minHeight = window.scrollY > 0 ? `${Math.max(0, visibleHeight)}px` : "";
+    awaitsData.current = true;
+  }, [addressKey]);
+  useLayoutEffect(() => {
+    if (!awaitsData.current) return;
+    awaitsData.current = false;
+    const control = document.activeElement;
+    const isCollapsedAbove = control.matches(".lane-more") && control.getBoundingClientRect().top < 0;
+    const isOutOfSight = board.current.lastElementChild.getBoundingClientRect().bottom < window.innerHeight / 4;
+    if (isCollapsedAbove || isOutOfSight) board.current.style.minHeight = "";
+    if (isCollapsedAbove) control.scrollIntoView({ block: "center" });
+  }, [data]);
+}
+
+// Marks the words of the log search in the lines that it found.
+function highlight(board, search) {
+  const words = search.toLowerCase().split(/[\s|]+/).filter(Boolean);
+  const texts = [...board.querySelectorAll("#lane-logs code")].map((code) => code.firstChild).filter((node) => node?.data);
+  const ranges = texts.flatMap((node) =>
+    words.flatMap((word) => {
+      const start = node.data.toLowerCase().indexOf(word);
+      return start < 0 ? [] : new StaticRange({ startContainer: node, startOffset: start, endContainer: node, endOffset: start + word.length });
+    }),
+  );
+  window.CSS.highlights?.set("log-search", new Highlight(...ranges));
+}
+
+const rowOf = (id) => document.getElementById(`item-${id}`);
+
+function reveal(row) {
   if (!row) return;
   row.querySelector("details").open = true;
   if (row.contains(document.activeElement)) return; // the reader is already there
@@ -122,6 +154,15 @@ function listen(board, latest) {
     else if (press?.href) latest.current.navigate(press.href, { preventScrollReset: true });
     press = null;
   });
+  // The address lists the open rows, so that the server keeps them on the page when a new summary ranks them lower.
+  on("click", ({ target }) => {
+    const toggled = target.closest(".item > details > summary")?.parentElement;
+    if (!toggled) return;
+    const open = [...board.querySelectorAll(".item > details")].filter((each) => each.open !== (each === toggled));
+    const query = new URLSearchParams(window.location.search);
+    const changes = { item: query.get("item"), cite: query.get("cite"), open: open.map((each) => each.parentElement.dataset.item).join() };
+    latest.current.select(changes, { replace: true, state: { toggled: true } });
+  });
   on("pointercancel", () => {
     press = null;
     move(null);
@@ -178,8 +219,18 @@ export function SearchField({ name, label, hint, maxLength }) {
   });
 }
 
+export function Wrappable({ text }) {
+  const pieces = text.match(/[^_,{]*[_,{]?/g).filter(Boolean);
+  return h(Fragment, null, ...pieces.flatMap((piece) => [piece, h("wbr")]));
+}
+
 export function FirstTab({ precedence, children }) {
   const [isFirst] = useState(precedence.is_first);
+  const tab = new URLSearchParams(useLocation().search).get("tab");
+  useEffect(() => {
+    const link = [...document.querySelectorAll(".incident-page > .tabs a")].find(({ search }) => search === `?tab=${tab}`);
+    link?.parentElement.scrollTo({ left: link.offsetLeft + (link.offsetWidth - link.parentElement.offsetWidth) / 2 });
+  }, [tab]);
   return children[isFirst ? 0 : 1];
 }
 

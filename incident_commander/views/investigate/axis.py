@@ -13,7 +13,9 @@ from ..charts import Tick
 
 MIN_SECONDS = 10
 """The shortest time range that can be selected."""
-_MAX_TICKS = 6
+_MAX_TICKS = 8
+_LAST_TICK_SHARE = 0.92
+"""The part of the axis that has ticks. The label of a later one would not fit."""
 _TICK_SECONDS = (5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, 86400)
 _MINUTE_SECONDS, _DAY_SECONDS = 60, 86400
 
@@ -101,7 +103,7 @@ class Axis:
         layout = "%H:%M:%S" if step < _MINUTE_SECONDS else "%H:%M"
         if step >= _DAY_SECONDS:
             layout = "%d %b"
-        times = range(first, math.floor(self.end) + 1, step)
+        times = range(first, math.ceil(self.start + _LAST_TICK_SHARE * (self.end - self.start)), step)
         return tuple(Tick(at=self.percent(each), text=local(_moment(each)).strftime(layout)) for each in times)
 
 

@@ -6,17 +6,17 @@ from ...domain.texts import wording as text
 from ..local_times import Verbatim
 from .axis import Axis
 from .filtering import best_line
-from .rows import EVENT_NAMES
+from .rows import EVENT_NAMES, short_name
 from .selection import Selection
 
 MAX_CLUES = 3
 _MAX_CHARACTERS = 240
 """The length of a clue's sentence, and that of its quotation. The item's row has the whole text."""
 _TRENDS = {
-    "new": "began to log this",
-    "rising": "logs this more often than before",
-    "stopped": "no longer logs this",
-    "usual": "logs this",
+    "new": "began to write this log line",
+    "rising": "writes this log line more often than before",
+    "stopped": "no longer writes this log line",
+    "usual": "writes this log line",
 }
 
 
@@ -58,7 +58,7 @@ def _clue_row(item: Item, axis: Axis, selection: Selection) -> ClueRow:
 
 
 def _of_metric(item: MetricItem) -> tuple[str, str]:
-    metric = f"A metric of {item.service}" if item.service else "A metric"
+    name = short_name(item)
     if item.before and item.since and item.before != item.since:
         change = f"went from {item.before} to {item.since}"
     elif item.before and not item.since:
@@ -67,10 +67,19 @@ def _of_metric(item: MetricItem) -> tuple[str, str]:
         change = f"appeared with the value {item.since}"
     else:
         change = "changed"
-    return (item.meaning, f"{item.name} {change}") if item.meaning else (f"{metric} {change}", item.name)
+    if item.meaning:
+        return _capitalised(item), f"{item.name} {change}"
+    subject = f"{name} of {item.service}" if item.service else name
+    return f"{subject} {change}", "" if name == item.name else item.name
 
 
 def _of_log(item: LogItem, axis: Axis) -> tuple[str, str]:
     line = best_line(item, axis)
     trend = _TRENDS["usual" if item.before is None else item.trend]
-    return item.meaning or f"{item.service or 'A service'} {trend}", line.text if line else item.template
+    return _capitalised(item) or f"{item.service or 'A service'} {trend}", line.text if line else item.template
+
+
+def _capitalised(item: MetricItem | LogItem) -> str:
+    """Return an item's meaning with a capital letter, unless it begins with the name of a service."""
+    begins_with_name = item.meaning.startswith(tuple(filter(None, (item.service, item.about))))
+    return item.meaning if begins_with_name else item.meaning[:1].upper() + item.meaning[1:]

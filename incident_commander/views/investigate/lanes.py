@@ -1,22 +1,25 @@
 """Chooses and orders the rows of each lane of the Investigate tab."""
 
 import math
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ...domain.base import Value
-from ...domain.telemetry_summary import Item, TelemetrySummary
+from ...domain.telemetry_summary import Item, MetricItem, TelemetrySummary
 from ...domain.texts import wording as text
 from ..local_times import Verbatim
 from .axis import Axis
 from .filtering import is_in_range, log_matches, metric_matches
 from .overview import why_unread
-from .rows import EVENT_NAMES, ItemRow, item_row
+from .rows import EVENT_NAMES, ItemRow, item_row, short_name
 from .selection import Selection
 
-MAX_ROWS = {"alerts": 1, "changes": 3, "metrics": 12, "logs": 6, "facts": 4}
+MAX_ROWS = {"alerts": 2, "changes": 3, "metrics": 12, "logs": 6, "facts": 4}
 """The number of rows with which each lane opens."""
 MAX_EXPANDED_ROWS = 60
+_MAX_OF_ONE_METRIC = 2
+"""The number of series of one metric that are shown before all other metrics have had their turn."""
 _MAX_MARKERS = 60
 _MAX_MARKER_CHARACTERS = 80
 _NOTHING_MATCHES = "Nothing that is stored matches this selection."
@@ -73,7 +76,7 @@ class Lanes:
             if item.began and self.axis.contains(item.began)
         )
         lane = self._lane("changes", stored, found, is_in_time_order=True)
-        note = self._note(lane, "changes", _NOTHING_MATCHES if stored else "No change was reported for this time.")
+        note = self._note(lane, "changes", _NOTHING_MATCHES if stored else "No deployment or restart is known.")
         return lane.updated({"markers": tuple(markers)[:_MAX_MARKERS], "note": note})
 
     def metrics(self) -> Lane:
@@ -88,7 +91,7 @@ class Lanes:
         else:
             found = [item for item in stored if self._is_selected(item)]
             changed = found if self.axis.is_selected else [item for item in found if self._stands_out(item)]
-            lane = self._lane("metrics", stored, found, changed, is_in_time_order=True)
+            lane = self._lane("metrics", stored, found, _varied(changed), is_in_time_order=True)
         empty = "None of these metrics changed." if found else _NOTHING_MATCHES
         return lane.updated({"note": self._note(lane, "metrics", empty if stored else "No other metrics are stored.")})
 
@@ -114,7 +117,8 @@ class Lanes:
         return item.weight > 0 or item.id in self.summary.queried
 
     def _note(self, lane: Lane, signal: str, if_empty: str) -> str:
-        return "" if lane.rows else text.paragraph(if_empty, why_unread(self.summary, signal))
+        """Explain an empty lane. A failure to read comes first, so that it is not mistaken for a quiet system."""
+        return "" if lane.rows else text.paragraph(why_unread(self.summary, signal), if_empty)
 
     def _lane(
         self,
@@ -137,13 +141,23 @@ class Lanes:
         is_expanded = name in self.selection.expanded
         shown = [*first, *(others[:MAX_EXPANDED_ROWS] if is_expanded else ())]
         shown_ids = {item.id for item in shown}
-        wanted = (*self.selection.added, self.selection.item)
+        wanted = (*self.selection.added, *self.selection.opened, self.selection.item)
         shown += (item for item in stored if item.id in wanted and item.id not in shown_ids)
         return Lane(
             rows=tuple(item_row(item, self.axis, self.selection) for item in shown),
             more=_more(len(others), is_expanded),
             more_href=self.selection.toggled("more", name),
         )
+
+
+def _varied(items: Sequence[MetricItem]) -> list[MetricItem]:
+    """Leave out repeats, such as the same metric of ten machines."""
+    seen, varied = Counter[str](), []
+    for item in items:
+        seen[name := short_name(item)] += 1
+        if seen[name] <= _MAX_OF_ONE_METRIC:
+            varied.append(item)
+    return varied
 
 
 def _more(others: int, is_expanded: bool) -> str:

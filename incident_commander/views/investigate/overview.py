@@ -9,11 +9,12 @@ from ...domain.telemetry_summary import ServiceState, TelemetrySummary
 from ...domain.texts import wording as text
 from ...domain.texts.missing_data import failed_and_unconnected
 from ...domain.texts.stored_reasons import lacks_source
+from ...reasoning.summary.weights import ROUTINE_WEIGHT
 
 _MAX_NAMES = 4
 _MAX_REASON_CHARACTERS = 140
 _MAX_GAPS = 20
-_NOUNS = {"metric": "metric", "log": "log pattern", "fact": "other finding"}
+_NOUNS = {"metric": "metric", "log": "log pattern", "fact": "finding"}
 
 
 class OverviewView(Value):
@@ -54,14 +55,15 @@ def why_unread(summary: TelemetrySummary, signal: str) -> str:
 
 
 def _abnormal(summary: TelemetrySummary) -> str:
-    abnormal = [item for item in summary.items if item.weight]
+    abnormal = [item for item in summary.items if item.weight >= ROUTINE_WEIGHT]
     counts = Counter[str](item.kind for item in abnormal)
     found = text.listed([text.counted(counts[kind], noun) for kind, noun in _NOUNS.items() if counts[kind]])
-    services = _some_of(_names(summary, "abnormal"))
+    named = (name for item in abnormal if item.kind != "event" for name in (item.service, item.about) if name)
+    services = _some_of(list(dict.fromkeys(named)) or _names(summary, "abnormal"))
     if found:
         return f"{found} in {services}." if services else f"{found}."
     if services:
-        return f"{services}."
+        return f"{services}, although no stored metric or log pattern stands out."
     if not any(service.read for service in summary.services):
         return "Not known, because no service's telemetry was read."
     return "Nothing stands out in the telemetry that could be read."
@@ -71,9 +73,7 @@ def _normal(summary: TelemetrySummary) -> str:
     normal = [service for service in summary.services if service.state == "normal"]
     if not normal:
         return "No service is known to be normal."
-    read_from_all = [text.signal_word(kind) for kind in normal[0].read if all(kind in each.read for each in normal)]
-    names = _some_of([service.name for service in normal])
-    return f"The {text.listed(read_from_all)} of {names}." if read_from_all else f"{names}."
+    return f"Nothing stands out in what was read from {_some_of([service.name for service in normal])}."
 
 
 def _unread(summary: TelemetrySummary, failed: Sequence[Gap], unconnected: Sequence[Gap]) -> str:

@@ -12,6 +12,7 @@ from .axis import Axis
 WIDTH, HEIGHT = 1000, 100
 _MIN_VISIBLE_CHANGE = 0.2
 """The share of a plot's height that a change must fill. A smaller change is drawn on a scale that omits zero."""
+_MIN_WITH_EXPONENT = 1e15
 _MIN_BAR_HEIGHT = 6
 _BAR_WIDTH = 0.85
 """The share of its bucket that a bar fills."""
@@ -57,14 +58,14 @@ def line_plot(trace: MetricTrace, axis: Axis, threshold: float | None = None, *,
             path = "L".join(f"{x} {y}" for x, y in _corners(points))
             line += f"M{path}h0"  # with h0, a single value is drawn as a dot
             area += f"M{points[0][0]} {HEIGHT}L{path}V{HEIGHT}Z"
-    lowest, highest, last = (text.quantity(each, trace.unit) for each in (min(known), max(known), known[-1]))
+    lowest, highest, last = (quantity(each, trace.unit) for each in (min(known), max(known), known[-1]))
     return Plot(
         line=line,
         area=area,
         limit="" if threshold is None else f"M0 {height(threshold)}H{WIDTH}",
-        scale=text.between(bottom, top, trace.unit) if bottom else text.quantity(top, trace.unit),
+        scale=" to ".join(quantity(each, trace.unit) for each in dict.fromkeys((bottom or top, top))),
         label=f"The lowest value is {lowest}, the highest is {highest}, and the last is {last}.",
-        readings="|".join("" if value is None else text.quantity(value, trace.unit) for value in values),
+        readings="|".join("" if value is None else quantity(value, trace.unit) for value in values),
         first=axis.percent(_time(trace, places[0])),
         step=_step(trace, axis),
     )
@@ -88,6 +89,11 @@ def bar_plot(counts: MetricTrace, axis: Axis) -> Plot:
         first=axis.percent(_time(counts, places[0] + 0.5)),
         step=step,
     )
+
+
+def quantity(value: float, unit: str) -> str:
+    """Format a value with its unit. A number that would not fit beside a plot gets an exponent."""
+    return f"{value:.3g}" if abs(value) >= _MIN_WITH_EXPONENT else text.quantity(value, unit)
 
 
 def buckets(counts: MetricTrace, axis: Axis) -> range:

@@ -1,12 +1,14 @@
 """Turns the items of a summary into the rows of the Investigate tab."""
 
+import re
+
 from ...domain.base import Value, utc_now
-from ...domain.telemetry_summary import EventItem, EventKind, FactItem, Item, LogItem, MetricItem
+from ...domain.telemetry_summary import EventItem, EventKind, FactItem, FactOrigin, Item, LogItem, MetricItem
 from ...domain.texts import wording as text
 from ..local_times import Verbatim, local_text
 from .axis import Axis
 from .filtering import best_line, compared, lines_in_range
-from .plots import Plot, bar_plot, line_plot
+from .plots import Plot, bar_plot, line_plot, quantity
 from .selection import Selection
 
 EVENT_NAMES: dict[EventKind, str] = {
@@ -19,7 +21,10 @@ EVENT_NAMES: dict[EventKind, str] = {
     "host": "Host change",
 }
 ORIGIN_NAMES = {"cluster": "Kubernetes", "account": "AWS", "host": "Host", "traces": "Traces", "provider": "Provider"}
-ERROR_LEVELS = ("error", "fatal", "critical")
+_ERROR_LEVELS = ("error", "fatal", "critical")
+_LEVEL_NAMES = {"warn": "warning", "warning": "warning", **dict.fromkeys(_ERROR_LEVELS, "error")}
+_LABELS = re.compile(r"\{| on ")
+"""Where the labels or the instance begin in the name of a series."""
 _MAX_QUOTED_CHARACTERS = 320
 """The length of the line that a closed row quotes. The open row has the whole line."""
 
@@ -96,17 +101,22 @@ def item_row(item: Item, axis: Axis, selection: Selection) -> ItemRow:
             return _fact_row(row, item)
 
 
+def short_name(item: MetricItem) -> str:
+    """Return the name of a metric without its labels and its instance."""
+    return _LABELS.split(item.name, maxsplit=1)[0]
+
+
 def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection) -> ItemRow:
-    is_added, tone = item.id in selection.added, "changed" if item.weight else "normal"
+    is_added, tone = item.id in selection.added, "changed" if item.weight >= ROUTINE_WEIGHT else "normal"
     plot = line_plot(item.trace, axis, item.threshold, is_abnormal=item.weight > 0)
     figures = _metric_figures(item, axis)
     if item.threshold is not None:
-        figures += f", threshold {text.quantity(item.threshold, item.trace.unit)}"
+        figures += f", threshold {quantity(item.threshold, item.trace.unit)}"
     can_be_added = is_added or (selection.metric_search and not item.alert)
     return row.updated(
         {
             "tone": "alert" if item.alert else tone,
-            "badge": item.alert,
+            "badge": "Alert" if item.alert and item.alert in item.name else item.alert,
             "title": item.name,
             "figures": figures,
             "plot": plot,
@@ -120,25 +130,25 @@ def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection
 def _metric_figures(item: MetricItem, axis: Axis) -> str:
     before, since = item.before, item.since
     if axis.is_selected and (comparison := compared(item, axis)):
-        before, since = (text.quantity(each, item.trace.unit) for each in (comparison.before, comparison.during))
+        before, since = (quantity(each, item.trace.unit) for each in (comparison.before, comparison.during))
     return before if before == since else f"{before or 'no data'} → {since or 'no data'}"
 
 
 def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> ItemRow:
     line = best_line(item, axis, selection.log_search)
-    tone = "bad" if item.level.lower() in ERROR_LEVELS else "changed"
+    tone = "bad" if item.level.lower() in _ERROR_LEVELS else "changed"
     notes = [text.as_sentence(item.meaning), _totals(item), *row.notes]
     if item.is_sampled:
         notes.append("The source may have more of these lines than were read.")
     return row.updated(
         {
             "tone": "normal" if item.trend == "usual" else tone,
-            "badge": f"{item.trend.capitalize()} {item.level.lower()}".strip(),
+            "badge": f"{item.trend.capitalize()} {_LEVEL_NAMES.get(item.level.lower(), '')}".strip(),
             "figures": _log_figures(item, axis),
             "plot": bar_plot(item.counts, axis) if item.counts else Plot(),
             "quote": text.one_line(line.text if line else item.template, _MAX_QUOTED_CHARACTERS),
             "notes": tuple(filter(None, notes)),
-            "template": item.template if all(each.text != item.template for each in item.lines) else "",
+            "template": item.template if "<*>" in item.template or not item.lines else "",
             "lines": tuple(LineRow(at=axis.clock(each.at), text=each.text) for each in item.lines),
         }
     )
@@ -147,8 +157,9 @@ def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> I
 def _log_figures(item: LogItem, axis: Axis) -> str:
     if axis.is_selected and (count := lines_in_range(item, axis)) is not None:
         return f"{text.counted(count, 'line')} in this range"
-    since = text.counted(item.since, "line")
-    return since if item.before is None else f"{item.before:,} → {since}"
+    if item.trend == "new" or item.before is None:  # a new pattern's first line can precede the estimated onset
+        return text.counted((item.before or 0) + item.since, "line")
+    return f"{item.before:,} → {text.counted(item.since, 'line')}"
 
 
 def _totals(item: LogItem) -> str:

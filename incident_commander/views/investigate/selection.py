@@ -7,8 +7,8 @@ from urllib.parse import urlencode
 from ...domain.telemetry_summary import Item
 from ..pages.address import Address
 
-_TARGETS = ("item", "cite")
-"""The parameters that scroll the page to an item. Any other change of the selection removes them."""
+_TARGETS = ("item", "cite", "open")
+"""The parameters that show a row although the filters hide it. Any other change of the selection removes them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,6 +20,7 @@ class Selection:
         log_search, metric_search: The texts in the two search fields.
         added: The IDs of the metrics that are shown whatever the filters are.
         item: The ID of the item that the address links to.
+        opened: The IDs of the rows that the viewer has opened. A new summary must not take them off the page.
         expanded: The lists that show more than their first rows.
     """
 
@@ -30,6 +31,7 @@ class Selection:
     metric_search: str
     added: tuple[str, ...]
     item: str
+    opened: tuple[str, ...]
     expanded: tuple[str, ...]
 
     @classmethod
@@ -41,9 +43,10 @@ class Selection:
             period=(int(address.get("from")), int(address.get("to"))) if address.get("from") else None,
             log_search=address.get("q"),
             metric_search=address.get("find"),
-            added=tuple(filter(None, address.get("metric").split(","))),
+            added=_listed(address, "metric"),
             item=address.get("item"),
-            expanded=tuple(filter(None, address.get("more").split(","))),
+            opened=_listed(address, "open"),
+            expanded=_listed(address, "more"),
         )
 
     def href(self, **changes: str) -> str:
@@ -54,7 +57,7 @@ class Selection:
 
     def toggled(self, parameter: str, value: str) -> str:
         """Return the query string that adds a value to a parameter's list, or removes it if it is in the list."""
-        values = [each for each in self.address.get(parameter).split(",") if each]
+        values = _listed(self.address, parameter)
         changed = [each for each in values if each != value] if value in values else [*values, value]
         return self.href(**{parameter: ",".join(changed)})
 
@@ -65,3 +68,7 @@ class Selection:
     def includes_service_of(self, item: Item) -> bool:
         """Return whether an item belongs to the selected service or points at it, or no service is selected."""
         return not self.service or self.is_service(item.service) or self.is_service(item.about)
+
+
+def _listed(address: Address, parameter: str) -> tuple[str, ...]:
+    return tuple(filter(None, address.get(parameter).split(",")))

@@ -42,7 +42,10 @@ def service_map(summary: TelemetrySummary, selection: Selection) -> ServiceMap:
     """Return the map. A service keeps its place when it is selected."""
     services = sorted(summary.services, key=lambda service: list(_STATES).index(_state(service)))
     connected = {name for call in summary.calls for name in call}
-    candidates = [service.name for service in services if service.name in connected][:MOST_NODES]
+    troubled = {service.name for service in services if _state(service) in ("alerting", "abnormal")}
+    near = troubled | {name for call in summary.calls if not troubled.isdisjoint(call) for name in call}
+    in_calls = (service.name for service in services if service.name in connected)
+    candidates = sorted(in_calls, key=lambda name: name not in near)[:MOST_NODES]
     calls = [call for call in summary.calls if {*call} <= {*candidates} and call[0] != call[1]]
     names = [name for name in candidates if any(name in call for call in calls)]
     graph = laid_out(dict.fromkeys(names, ("near", "")), calls, summary.assumed_calls) if calls else TopologyView()

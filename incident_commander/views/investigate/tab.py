@@ -92,11 +92,11 @@ def precedence(data: IncidentData, *, awaits_approval: bool) -> Precedence:
     if record.diagnosis is None or record.incident.risk is not None:
         return Precedence()
     is_known = record.diagnosis.cause is not None or record.label is not None or (opinion is not None and opinion.leads)
-    if is_known or data.is_blind:
+    has_clues = data.summary is not None and bool(data.summary.clues)
+    if is_known or (data.is_blind and not has_clues):
         return Precedence()
     if record.incident.ended_at is not None:
         return Precedence(is_first=True)
-    has_clues = data.summary is not None and bool(data.summary.clues)
     return Precedence(
         is_first=True, opens=has_clues and not awaits_approval, next_step=text.full_stop(next_step(record))
     )

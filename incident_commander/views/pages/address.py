@@ -41,7 +41,8 @@ OF_PERIOD = ("results", "report")
 MORE_RISKS = ("20", "100")
 """The numbers of risks that a viewer can ask for."""
 LONGEST = 200
-MAX_ADDED_METRICS = 24
+MAX_LISTED_ITEMS = 24
+"""The number of added metrics, and that of open rows, that an address of the Investigate tab holds."""
 _EXPANDABLE = ("alerts", "changes", "metrics", "logs", "facts", "services")
 """The lists of the Investigate tab that can show more rows."""
 _ITEM_ID = re.compile(r"[\w-]{1,40}", re.ASCII)
@@ -142,8 +143,9 @@ def _selection(query: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
     start, end = query.get("from", ""), query.get("to", "")
     if _EPOCH_SECONDS.fullmatch(start) and _EPOCH_SECONDS.fullmatch(end) and int(start) < int(end):
         found |= {"from": start, "to": end}
-    metrics = dict.fromkeys(filter(_ITEM_ID.fullmatch, query.get("metric", "").split(",")))
-    found["metric"] = ",".join(list(metrics)[-MAX_ADDED_METRICS:])
+    for name in ("metric", "open"):
+        ids = dict.fromkeys(filter(_ITEM_ID.fullmatch, query.get(name, "").split(",")))
+        found[name] = ",".join(list(ids)[-MAX_LISTED_ITEMS:])
     found["more"] = ",".join(name for name in _EXPANDABLE if name in query.get("more", "").split(","))
     found["item"] = query["item"] if _ITEM_ID.fullmatch(query.get("item", "")) else ""
     return tuple((name, value) for name, value in found.items() if value)

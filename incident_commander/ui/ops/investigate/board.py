@@ -19,7 +19,7 @@ _KEYS = "The arrow keys move the cursor. Hold Shift to mark a range, and press E
 
 
 def board() -> rx.Component:
-    """Render the axis, the alert's metric, the changes, the metrics, the logs and the other findings."""
+    """Render the axis, the alert's metric, the changes, the findings, the logs and the metrics."""
     view, about = LiveState.investigate, LiveState.about
     markers = rx.el.div(
         rx.foreach(view.changes.markers, _marker),
@@ -29,12 +29,10 @@ def board() -> rx.Component:
     return Board.create(
         _axis(),
         rx.cond(view.alerts.rows, _lane("alerts", "Alert", view.alerts)),
-        _lane("changes", "Changes", view.changes, markers),
+        _lane("changes", "Changes", view.changes, rx.cond(view.changes.markers, markers)),
+        rx.cond(view.facts.rows, _lane("facts", "Findings", view.facts)),
+        _lane("logs", "Logs", view.logs, _search("logs", "q", "Search the logs", "Search, such as timeout | refused")),
         _lane("metrics", "Metrics", view.metrics, _search("metrics", "find", "Find a metric", "Find a metric by name")),
-        _lane(
-            "logs", "Logs", view.logs, _search("logs", "q", "Search the logs", "Search the logs: timeout db | refused")
-        ),
-        rx.cond(view.facts.rows, _lane("facts", "Other findings", view.facts)),
         rx.el.p(
             rx.cond(about.source_kind != "", provenance(about.source_kind, about.source)),
             view.coverage,

@@ -34,10 +34,18 @@ class SearchField(_InBrowser):
     max_length: rx.Var[int]
 
 
+class Wrappable(_InBrowser):
+    """Shows text in which the name of a metric may wrap after an underscore, a comma or a brace."""
+
+    tag = "Wrappable"
+
+    text: rx.Var[str]
+
+
 class FirstTab(_InBrowser):
     """Shows its first child if Investigate was the first tab when the page opened, and its second child otherwise.
 
-    The tabs therefore never change places under the reader.
+    The tabs therefore never change places under the reader. On a phone, it also scrolls the current tab into view.
     """
 
     tag = "FirstTab"

@@ -6,6 +6,7 @@ from ....views.investigate.plots import HEIGHT, WIDTH
 from ....views.investigate.rows import ItemRow, LineRow
 from ...components.icons import icon
 from ..state import LiveState
+from .browser import Wrappable
 from .links import selection_link
 from .model_steps import cited_in_item
 from .pins import pin_button
@@ -21,6 +22,7 @@ def item_row(row: ItemRow) -> rx.Component:
         key=row.id,
         id=f"item-{row.id}",
         class_name="item",
+        data_item=row.id,
         data_kind=row.kind,
         data_tone=row.tone,
         aria_current=row.id == LiveState.investigate.focused,
@@ -31,20 +33,26 @@ def _name(row: ItemRow) -> rx.Component:
     return rx.el.summary(
         rx.el.span(
             rx.cond(row.service != "", rx.el.strong(row.service)),
+            " ",
             rx.cond(row.badge != "", rx.el.span(row.badge, class_name="item-badge")),
-            rx.cond(row.title != "", rx.el.span(row.title, class_name="item-title")),
+            " ",
+            Wrappable.create(text=row.title),
             class_name="item-name",
         ),
-        rx.el.span(rx.el.span(row.figures), rx.el.span(row.began, class_name="item-began"), class_name="item-figures"),
+        rx.el.span(rx.el.span(row.figures), _began(row), class_name="item-figures"),
     )
+
+
+def _began(row: ItemRow) -> rx.Component:
+    return rx.el.span(row.began, title="When it began", class_name="item-began")
 
 
 def _details(row: ItemRow) -> rx.Component:
     return rx.el.div(
         cited_in_item(row.id),
         rx.foreach(row.notes, lambda note: rx.el.p(note)),
-        rx.cond(row.template != "", rx.el.p("Pattern: ", rx.el.code(row.template))),
         rx.cond(row.lines, rx.el.ol(rx.foreach(row.lines, _line), class_name="item-lines")),
+        rx.cond(row.template != "", rx.el.p("Pattern: ", rx.el.code(row.template), class_name="muted")),
         rx.el.p(
             rx.cond(row.service_href != "", selection_link("Show only ", row.service, href=row.service_href)),
             rx.cond(row.source != "", rx.el.span("Source: ", row.source)),
@@ -83,7 +91,13 @@ def _plot(row: ItemRow) -> rx.Component:
 
 
 def _actions(row: ItemRow) -> rx.Component:
-    add = selection_link(rx.cond(row.is_added, "Remove", "Add"), href=row.add_href, class_name="quiet-button item-add")
+    add = selection_link(
+        rx.cond(row.is_added, icon("minus"), icon("plus")),
+        href=row.add_href,
+        title=rx.cond(row.is_added, "Remove from the plots", "Add to the plots"),
+        aria_label=rx.cond(row.is_added, "Remove from the plots", "Add to the plots"),
+        class_name="icon-button item-add",
+    )
     source = rx.el.a(
         icon("external-link"),
         href=row.link,

@@ -37,7 +37,7 @@ def _service(service: ServiceRow) -> rx.Component:
     return rx.el.li(
         selection_link(
             rx.match(service.state, *((state, icon(name)) for state, name in _ICONS.items()), icon("eye-off")),
-            rx.el.span(service.name),
+            rx.el.span(service.name, class_name="service-name"),
             rx.el.span(", ", service.note, class_name="sr-only"),
             href=service.href,
             title=f"{service.name}: {service.note}",
