@@ -10,6 +10,8 @@ from tests.ui.recorded import FILES
 pytestmark = pytest.mark.e2e
 
 MOST_WORDS = 400
+MOST_WORDS_TO_INVESTIGATE = 700
+"""The Investigate tab has a limit of its own, because it quotes log lines and labels each of its plots."""
 QUICK = "ddos_attack-1"
 RECORDINGS = [pytest.param(file.stem, marks=() if file.stem == QUICK else pytest.mark.full) for file in FILES]
 COUNT_WORDS = r"""() => {
@@ -45,6 +47,7 @@ def test_no_tab_of_an_incident_opens_with_too_many_words(viewer, name):
     page = viewer.open(f"/ops/incidents/recording-{name}")
     expect(page.locator("#answers")).to_be_visible()
     counts = words_by_tab(page, incident_tabs(page))
+    assert max(counts.pop(("investigate", width)) for width in (390, 1440)) <= MOST_WORDS_TO_INVESTIGATE
     assert 50 < min(counts.values()) <= max(counts.values()) <= MOST_WORDS, counts
 
 

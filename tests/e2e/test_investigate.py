@@ -1,0 +1,93 @@
+"""An incident without a cause opens with the Investigate tab, whose selection is in the address."""
+
+import asyncio
+import re
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from playwright.sync_api import expect
+
+from incident_commander.response.summaries.storage import store_summary
+from tests.response.learning.test_learning import diagnosed
+from tests.store.databases import Home, opened, url_of
+from tests.views.investigate.sample import FULL_DISK, INCONCLUSIVE, SUMMARY, period
+
+pytestmark = pytest.mark.e2e
+
+ID = "inc-investigate"
+
+
+def in_database(server, change):
+    async def run():
+        home = Home(url_of(server.data / "incident-commander.db"), server.data / "keys" / "ledger.pem")
+        async with opened(home) as database:
+            await change(database)
+
+    with ThreadPoolExecutor(1) as thread:  # Playwright has an event loop running in this one
+        thread.submit(asyncio.run, run()).result()
+
+
+@pytest.fixture
+def unexplained(server):
+    in_database(server, lambda database: diagnosed(database, ID, INCONCLUSIVE, status="escalated"))
+    in_database(server, lambda database: store_summary(database, ID, SUMMARY))
+    yield f"/ops/incidents/{ID}"
+    server.act("POST", f"/api/incidents/{ID}/close", {"closure": "fixed_by_hand", "reason": "The test has ended."})
+
+
+def test_a_person_follows_a_clue_filters_and_goes_back(server, unexplained, viewer, axe):
+    page = viewer.open(unexplained)
+    expect(page).to_have_url(re.compile(r"\?tab=investigate$"))
+    expect(page.locator(".tabs a").first).to_have_text("Investigate")
+    expect(page.locator(".clues a").last).to_be_in_viewport(ratio=1)
+    assert axe(page) == []
+
+    page.locator(".clues a").first.click()
+    expect(page.locator("#item-disk summary")).to_be_focused()
+    expect(page.locator("#item-disk .item-lines code")).to_have_text(FULL_DISK)
+    page.locator("#item-disk summary").click()
+
+    db = page.locator("#service-map a", has_text="db")
+    db.click()
+    expect(page.locator("#item-latency")).to_have_count(0)
+    expect(db).to_be_focused()
+    page.go_back()
+
+    plot = page.locator("#item-latency .lane-plot")
+    plot.scroll_into_view_if_needed()
+    box = plot.bounding_box()
+    page.mouse.move(box["x"] + 0.8 * box["width"], box["y"] + 10)
+    expect(page.locator("#item-errors .lane-reading")).to_have_text("30")
+    expect(page.locator("#time-axis .lane-reading")).to_have_text(re.compile("12:0[01]:"))
+    page.mouse.down()
+    page.mouse.move(box["x"] + 0.62 * box["width"], box["y"] + 10)
+    page.mouse.up()
+    expect(page.locator("#item-disk .item-figures")).to_contain_text("in this range")
+    expect(page.locator("#item-release")).to_have_count(0)
+
+    page.locator("#time-axis").press("Escape")
+    expect(page.locator("#item-release")).to_be_visible()
+    for key in ("Home", "Shift+PageUp", "Shift+PageUp", "Shift+PageUp", "Enter"):
+        page.keyboard.press(key)
+    expect(page).to_have_url(re.compile("from={from}&to={to}$".format(**period(0, 6))))
+    page.get_by_label("Remove the filter").click()
+    expect(page.locator("#item-disk")).to_be_visible()
+
+    page.get_by_label("Search the logs").fill("served")
+    page.locator("#item-served summary").click()
+    expect(page).to_have_url(re.compile("open=served"))
+    newer = SUMMARY.updated({"series_read": 901})
+    in_database(server, lambda database: store_summary(database, ID, newer))
+    server.act("POST", f"/api/incidents/{ID}/take", {}).raise_for_status()
+    expect(page.locator("#coverage")).to_contain_text("901")
+    expect(page.get_by_label("Search the logs")).to_have_value("served")
+    expect(page.locator("#item-served .item-lines")).to_be_visible()
+
+    page.emulate_media(color_scheme="dark")
+    page.wait_for_selector("html.dark")
+    page.set_viewport_size({"width": 390, "height": 844})
+    assert page.evaluate("document.documentElement.scrollWidth") <= 390
+    assert axe(page) == []
+    page.get_by_role("link", name="See the status").click()
+    expect(page.locator("#clues li")).to_have_count(3)
+    assert viewer.errors == []

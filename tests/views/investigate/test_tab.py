@@ -1,0 +1,198 @@
+"""The Investigate tab shows what the address selects, and never presents unread telemetry as normal."""
+
+from dataclasses import replace
+from urllib.parse import parse_qsl
+from zoneinfo import ZoneInfo
+
+import pytest
+
+from incident_commander.actions.policy import DenyAll
+from incident_commander.domain.record import IncidentRecord
+from incident_commander.domain.telemetry import Snapshot
+from incident_commander.domain.texts.reader_zone import reading_in
+from incident_commander.telemetry.unconfigured import live_environment
+from incident_commander.views.investigate.axis import Axis
+from incident_commander.views.investigate.clues import clue_rows
+from incident_commander.views.investigate.plots import line_plot
+from incident_commander.views.investigate.selection import Selection
+from incident_commander.views.investigate.tab import investigate_view, precedence
+from incident_commander.views.pages.address import Address
+from incident_commander.views.pages.incident_data import IncidentData
+from tests.store.databases import NOON, incident
+from tests.ui import story
+
+from .sample import FULL_DISK, INCONCLUSIVE, SUMMARY, metric, period, trace
+
+
+def data_of(summary=SUMMARY, diagnosis=INCONCLUSIVE, status="escalated", **fields) -> IncidentData:
+    events = story.events(("diagnosis.made", "diagnosis", story.json(diagnosis), 70.0))
+    record = IncidentRecord(incident(status=status, **fields), events)
+    return IncidentData("inc-1", record, (), Snapshot(), "needs_you", summary=summary)
+
+
+def address_of(**query) -> Address:
+    return Address.of("/ops/incidents/inc-1", {"tab": "investigate", **query})
+
+
+def tab(summary=SUMMARY, **query):
+    return investigate_view(data_of(summary), address_of(**query))
+
+
+def follow(href: str, summary=SUMMARY):
+    return tab(summary, **dict(parse_qsl(href.removeprefix("?"))))
+
+
+def ids(*lanes) -> list[str]:
+    return [row.id for lane in lanes for row in lane.rows]
+
+
+def everything(view) -> list[str]:
+    return ids(view.alerts, view.changes, view.facts, view.logs, view.metrics)
+
+
+def test_the_tab_opens_with_what_changed_and_the_rest_is_one_click_away():
+    view = tab()
+    assert everything(view) == ["errors", "release", "stopped", "disk", "refused", "disk_used", "latency"]
+    assert view.alerts.rows[0].figures == "0 → 30, threshold 5"
+    assert (view.axis.onset, view.axis.alert, view.changes.markers[0].at) == (70, 75, 25)
+    assert (view.logs.more, view.metrics.more) == ("Show 1 more", "Show 2 more")
+    assert ids(follow(view.logs.more_href).logs) == ["disk", "refused", "served"]
+    assert view.logs.rows[0].lines[0].text == FULL_DISK
+    assert "5 of the 900 series and 3 of the 290 log lines" in view.coverage
+
+
+def test_the_overview_puts_failures_before_sources_that_are_not_connected():
+    overview = tab().overview
+    assert overview.abnormal == "3 metrics, 2 log patterns and 1 finding in web, db and cache."
+    assert overview.normal == "Nothing stands out in what was read from mail."
+    assert overview.unread == "The log server timed out. No telemetry from search. Not connected: traces."
+
+
+def test_logs_that_could_not_be_read_do_not_look_quiet():
+    without_logs = SUMMARY.updated({"items": tuple(each for each in SUMMARY.items if each.kind != "log")})
+    assert tab(without_logs).logs.note.startswith("Not all logs could be read: the log server timed out.")
+
+
+def test_each_of_the_first_three_clues_leads_to_its_row_whatever_the_filters_are():
+    clues = clue_rows(SUMMARY, Selection.of(address_of(service="mail", q="nothing", **period(1, 3))))
+    assert [each.text for each in clues] == [
+        "A disk of db is full",
+        "Deployment in web",
+        "latency of web went from 10 to 900",
+    ]
+    for clue in clues:
+        view = follow(clue.href)
+        assert (view.focused, everything(view)) == (clue.id, ["errors", clue.id])
+
+
+def test_a_service_includes_the_items_that_point_at_it_and_is_deselected_by_a_second_click():
+    (db,) = (each for each in tab().services.drawn if each.name == "db")
+    view = follow(db.href)
+    assert everything(view) == ["errors", "disk", "refused", "disk_used"]
+    assert view.changes.note == "Nothing that is stored matches this selection."
+    (selected,) = (each for each in view.services.drawn if each.is_selected)
+    assert follow(selected.href) == follow(view.filters[0].href) == tab()
+
+
+def test_a_time_range_keeps_what_happened_in_it_and_counts_its_lines():
+    view = tab(**period(11, 15))
+    assert everything(view) == ["errors", "disk", "disk_used", "latency"]
+    assert (view.logs.rows[0].figures, view.filters[0].label) == ("10 lines in this range", "11:56:00 to 12:00:00 UTC")
+    assert everything(tab(**period(4, 6))) == ["errors", "release"]
+
+
+def test_a_time_range_finds_a_change_that_the_summary_considers_normal():
+    spike = metric("restarts", "mail", 0, 0, trace=trace([0] * 8 + [7, 7] + [0] * 11))
+    summary = SUMMARY.updated({"items": (*SUMMARY.items, spike)})
+    assert "restarts" not in ids(tab(summary).metrics)
+    assert [(row.id, row.figures) for row in tab(summary, **period(8, 10)).metrics.rows] == [("restarts", "0 → 7")]
+
+
+@pytest.mark.parametrize(
+    ("search", "found"),
+    [
+        ("SPACE left", ["disk"]),
+        ("space refused", []),
+        ("space|served", ["disk", "served"]),
+        ("web 42 error", ["refused"]),
+    ],
+)
+def test_the_log_search_needs_all_words_of_one_alternative(search, found):
+    assert ids(tab(q=search).logs) == found
+
+
+def test_a_metric_that_was_found_and_added_stays_among_the_plots():
+    (found,) = tab(find="mail queue").metrics.rows
+    added = dict(parse_qsl(found.add_href[1:]))["metric"]
+    (row,) = (row for row in tab(metric=added, service="db").metrics.rows if row.is_added)
+    assert row.id == "queue_length"
+    assert "queue_length" not in ids(follow(row.add_href).metrics)
+
+
+def test_twelve_different_metrics_are_chosen_by_weight_and_shown_in_the_order_in_which_they_began():
+    repeats = (metric(f"copy{n}", f"host{n}", 1, 9).updated({"name": f"load on host{n}"}) for n in range(9))
+    others = (metric(f"m{minute}", "db", 1, 9, minute) for minute in range(13, 0, -1))
+    summary = SUMMARY.updated({"items": (*repeats, *others)})
+    assert ids(tab(summary).metrics) == [*(f"m{minute}" for minute in range(4, 14)), "copy0", "copy1"]
+    assert "m1" in ids(tab(summary, open="m1").metrics)
+
+
+def test_a_plot_is_broken_where_values_are_missing_and_the_cursor_shows_none_there():
+    plot = line_plot(trace([0.5, 0.5, None, 1.0], "ratio"), Axis.of(SUMMARY))
+    assert (plot.line, plot.readings, plot.step) == ("M0 50L50 50h0M150 0h0", "50%|50%||100%", 5)
+
+
+def test_times_are_in_the_readers_zone():
+    with reading_in(ZoneInfo("Asia/Kathmandu")):
+        view = tab()
+    assert (view.axis.zone, view.axis.ticks[0].text, view.logs.rows[0].began) == ("Asia/Kathmandu", "17:30", "17:44:00")
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        {"from": "soon", "to": "5"},
+        {"from": "9", "to": "3"},
+        {"from": "1"},
+        {"from": "²", "to": "9" * 5000},
+        {"item": "<script>", "metric": ",,a b,", "more": "all", "open": "é", "other": "1"},
+    ],
+)
+def test_bad_parameters_are_dropped(query):
+    assert address_of(**query) == address_of()
+
+
+def test_a_link_to_something_that_is_not_stored_says_so():
+    view = tab(item="gone", **period(100, 200))
+    assert (view.focused, view.filters, len(view.notices)) == ("", (), 2)
+
+
+def test_only_a_web_address_becomes_a_link_to_the_source():
+    summary = SUMMARY.updated({"items": (SUMMARY.items[1], SUMMARY.items[3].updated({"link": "javascript:alert(1)"}))})
+    assert [row.link for row in tab(summary).logs.rows] == ["https://logs.example/?q=1", ""]
+
+
+def test_an_empty_tab_says_why():
+    empty, address = SUMMARY.updated({"items": (), "is_partial": True}), address_of()
+    blind = replace(data_of(empty), live=live_environment(DenyAll()))
+    assert investigate_view(blind, address).nothing == "There is no telemetry for this incident"
+    assert investigate_view(data_of(empty, status="open"), address).nothing == "The telemetry is being read"
+    assert investigate_view(data_of(empty), address).nothing == "No telemetry is stored for this incident"
+    limited = replace(address, within=("cart",))
+    assert investigate_view(data_of(empty), limited).nothing == "There is no telemetry that you can read"
+    assert tab(SUMMARY.updated({"is_partial": True})).notices[0].startswith("Only the plots and changes")
+
+
+@pytest.mark.parametrize(
+    ("data", "awaits_approval", "expected"),
+    [
+        (data_of(), False, (True, True)),
+        (data_of(), True, (True, False)),
+        (data_of(SUMMARY.updated({"clues": ()})), False, (True, False)),
+        (data_of(status="closed", ended_at=NOON), False, (True, False)),
+        (data_of(diagnosis=story.DIAGNOSIS), False, (False, False)),
+    ],
+)
+def test_the_tab_comes_first_while_the_cause_is_unknown(data, awaits_approval, expected):
+    found = precedence(data, awaits_approval=awaits_approval)
+    assert (found.is_first, found.opens) == expected
