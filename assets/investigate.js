@@ -19,17 +19,17 @@ function useSelect() {
   };
 }
 
-export function Board({ axis, focused, minSeconds, children }) {
+export function Board({ axis, selection, focused, minSeconds, children }) {
   const board = useRef(null);
   const latest = useRef(null);
   const { key, search, state } = useLocation();
   const query = new URLSearchParams(search);
   latest.current = { axis, minSeconds, select: useSelect(), navigate: useNavigate() };
 
-  useSteadyScrolling(board, key, axis);
+  useSteadyScrolling(board, key, selection);
   useEffect(() => listen(board.current, latest), []);
   useEffect(() => showCursor(board.current, axis, null), [axis.start, axis.end]);
-  useEffect(() => highlight(board.current, query.get("q") ?? ""), [axis]); // each update from the server has a new `axis`
+  useEffect(() => highlight(board.current, query.get("q") ?? ""), [selection, axis.end]);
   useEffect(() => {
     for (const id of query.get("open")?.split(",") ?? []) rowOf(id)?.querySelector("details").toggleAttribute("open", true);
   }, []);
@@ -42,7 +42,7 @@ export function Board({ axis, focused, minSeconds, children }) {
 }
 
 // If a filter made the page shorter, the browser would scroll up. So the board keeps reaching to the end of the window.
-function useSteadyScrolling(board, addressKey, data) {
+function useSteadyScrolling(board, addressKey, shownSelection) {
   const awaitsData = useRef(false);
   useLayoutEffect(() => {
     const visibleHeight = window.innerHeight - board.current.getBoundingClientRect().top;
@@ -57,7 +57,7 @@ function useSteadyScrolling(board, addressKey, data) {
     const isOutOfSight = board.current.lastElementChild.getBoundingClientRect().bottom < window.innerHeight / 4;
     if (isCollapsedAbove || isOutOfSight) board.current.style.minHeight = "";
     if (isCollapsedAbove) control.scrollIntoView({ block: "center" });
-  }, [data]);
+  }, [shownSelection]);
 }
 
 // Marks the words of the log search in the lines that it found.

@@ -8,35 +8,36 @@ import pytest
 from playwright.sync_api import expect
 
 from incident_commander.response.summaries.storage import store_summary
-from tests.response.learning.test_learning import diagnosed
+from tests.e2e.test_pages import alert_body
+from tests.running import wait_until
 from tests.store.databases import Home, opened, url_of
-from tests.views.investigate.sample import FULL_DISK, INCONCLUSIVE, SUMMARY, period
+from tests.views.investigate.sample import FULL_DISK, SUMMARY, period
 
 pytestmark = pytest.mark.e2e
 
-ID = "inc-investigate"
 
-
-def in_database(server, change):
+def store(server, incident, summary):
     async def run():
         home = Home(url_of(server.data / "incident-commander.db"), server.data / "keys" / "ledger.pem")
         async with opened(home) as database:
-            await change(database)
+            await store_summary(database, incident, summary)
 
     with ThreadPoolExecutor(1) as thread:  # Playwright has an event loop running in this one
         thread.submit(asyncio.run, run()).result()
 
 
-@pytest.fixture
-def unexplained(server):
-    in_database(server, lambda database: diagnosed(database, ID, INCONCLUSIVE, status="escalated"))
-    in_database(server, lambda database: store_summary(database, ID, SUMMARY))
-    yield f"/ops/incidents/{ID}"
-    server.act("POST", f"/api/incidents/{ID}/close", {"closure": "fixed_by_hand", "reason": "The test has ended."})
+def unexplained_incident(server) -> str:
+    """Send an alert, wait until the agents have given up, and store the sample summary. Return the incident's ID."""
+    (outcome,) = server.post("/api/alerts/alertmanager", alert_body("HighErrorRate", "web")).json()["outcomes"]
+    path = f"/api/incidents/{outcome['incident_id']}"
+    wait_until(lambda: server.get(path).json()["incident"]["status"] == "escalated", 120, "the investigation to end")
+    store(server, outcome["incident_id"], SUMMARY)
+    return outcome["incident_id"]
 
 
-def test_a_person_follows_a_clue_filters_and_goes_back(server, unexplained, viewer, axe):
-    page = viewer.open(unexplained)
+def test_a_person_follows_a_clue_filters_and_goes_back(server, viewer, axe):
+    incident = unexplained_incident(server)
+    page = viewer.open(f"/ops/incidents/{incident}")
     expect(page).to_have_url(re.compile(r"\?tab=investigate$"))
     expect(page.locator(".tabs a").first).to_have_text("Investigate")
     expect(page.locator(".clues a").last).to_be_in_viewport(ratio=1)
@@ -76,9 +77,8 @@ def test_a_person_follows_a_clue_filters_and_goes_back(server, unexplained, view
     page.get_by_label("Search the logs").fill("served")
     page.locator("#item-served summary").click()
     expect(page).to_have_url(re.compile("open=served"))
-    newer = SUMMARY.updated({"series_read": 901})
-    in_database(server, lambda database: store_summary(database, ID, newer))
-    server.act("POST", f"/api/incidents/{ID}/take", {}).raise_for_status()
+    store(server, incident, SUMMARY.updated({"series_read": 901}))
+    server.act("POST", f"/api/incidents/{incident}/take", {}).raise_for_status()
     expect(page.locator("#coverage")).to_contain_text("901")
     expect(page.get_by_label("Search the logs")).to_have_value("served")
     expect(page.locator("#item-served .item-lines")).to_be_visible()

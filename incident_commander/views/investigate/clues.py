@@ -6,7 +6,7 @@ from ...domain.texts import wording as text
 from ..local_times import Verbatim
 from .axis import Axis
 from .filtering import best_line
-from .rows import EVENT_NAMES, short_name
+from .rows import EVENT_NAMES, meaning_of, short_name
 from .selection import Selection
 
 MAX_CLUES = 3
@@ -68,7 +68,7 @@ def _of_metric(item: MetricItem) -> tuple[str, str]:
     else:
         change = "changed"
     if item.meaning:
-        return _capitalised(item), f"{item.name} {change}"
+        return meaning_of(item), f"{item.name} {change}"
     subject = f"{name} of {item.service}" if item.service else name
     return f"{subject} {change}", "" if name == item.name else item.name
 
@@ -76,10 +76,4 @@ def _of_metric(item: MetricItem) -> tuple[str, str]:
 def _of_log(item: LogItem, axis: Axis) -> tuple[str, str]:
     line = best_line(item, axis)
     trend = _TRENDS["usual" if item.before is None else item.trend]
-    return _capitalised(item) or f"{item.service or 'A service'} {trend}", line.text if line else item.template
-
-
-def _capitalised(item: MetricItem | LogItem) -> str:
-    """Return an item's meaning with a capital letter, unless it begins with the name of a service."""
-    begins_with_name = item.meaning.startswith(tuple(filter(None, (item.service, item.about))))
-    return item.meaning if begins_with_name else item.meaning[:1].upper() + item.meaning[1:]
+    return meaning_of(item) or f"{item.service or 'A service'} {trend}", line.text if line else item.template

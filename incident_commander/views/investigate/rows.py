@@ -20,11 +20,19 @@ EVENT_NAMES: dict[EventKind, str] = {
     "restart": "Restart",
     "host": "Host change",
 }
-ORIGIN_NAMES = {"cluster": "Kubernetes", "account": "AWS", "host": "Host", "traces": "Traces", "provider": "Provider"}
+ORIGIN_NAMES: dict[FactOrigin, str] = {
+    "cluster": "Kubernetes",
+    "account": "AWS",
+    "host": "Host",
+    "traces": "Traces",
+    "provider": "Provider",
+    "alerts": "Alert",
+}
 _ERROR_LEVELS = ("error", "fatal", "critical")
 _LEVEL_NAMES = {"warn": "warning", "warning": "warning", **dict.fromkeys(_ERROR_LEVELS, "error")}
 _LABELS = re.compile(r"\{| on ")
 """Where the labels or the instance begin in the name of a series."""
+_CONTEXT_CHARACTERS = 60
 _MAX_QUOTED_CHARACTERS = 320
 """The length of the line that a closed row quotes. The open row has the whole line."""
 
@@ -106,8 +114,14 @@ def short_name(item: MetricItem) -> str:
     return _LABELS.split(item.name, maxsplit=1)[0]
 
 
+def meaning_of(item: MetricItem | LogItem) -> str:
+    """Return an item's meaning with a capital letter, unless it begins with the name of a service."""
+    begins_with_name = item.meaning.startswith(tuple(filter(None, (item.service, item.about))))
+    return item.meaning if begins_with_name else item.meaning[:1].upper() + item.meaning[1:]
+
+
 def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection) -> ItemRow:
-    is_added, tone = item.id in selection.added, "changed" if item.weight >= ROUTINE_WEIGHT else "normal"
+    is_added, tone = item.id in selection.added, "changed" if item.weight else "normal"
     plot = line_plot(item.trace, axis, item.threshold, is_abnormal=item.weight > 0)
     figures = _metric_figures(item, axis)
     if item.threshold is not None:
@@ -120,7 +134,7 @@ def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection
             "title": item.name,
             "figures": figures,
             "plot": plot,
-            "notes": tuple(filter(None, (text.as_sentence(item.meaning), item.help, plot.label, *row.notes))),
+            "notes": tuple(filter(None, (text.full_stop(meaning_of(item)), item.help, plot.label, *row.notes))),
             "add_href": selection.toggled("metric", item.id) if can_be_added else "",
             "is_added": is_added,
         }
@@ -129,7 +143,7 @@ def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection
 
 def _metric_figures(item: MetricItem, axis: Axis) -> str:
     before, since = item.before, item.since
-    if axis.is_selected and (comparison := compared(item, axis)):
+    if axis.is_selected and (comparison := compared(item, axis)) and comparison.differs:
         before, since = (quantity(each, item.trace.unit) for each in (comparison.before, comparison.during))
     return before if before == since else f"{before or 'no data'} → {since or 'no data'}"
 
@@ -137,7 +151,7 @@ def _metric_figures(item: MetricItem, axis: Axis) -> str:
 def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> ItemRow:
     line = best_line(item, axis, selection.log_search)
     tone = "bad" if item.level.lower() in _ERROR_LEVELS else "changed"
-    notes = [text.as_sentence(item.meaning), _totals(item), *row.notes]
+    notes = [text.full_stop(meaning_of(item)), _totals(item), *row.notes]
     if item.is_sampled:
         notes.append("The source may have more of these lines than were read.")
     return row.updated(
@@ -146,7 +160,7 @@ def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> I
             "badge": f"{item.trend.capitalize()} {_LEVEL_NAMES.get(item.level.lower(), '')}".strip(),
             "figures": _log_figures(item, axis),
             "plot": bar_plot(item.counts, axis) if item.counts else Plot(),
-            "quote": text.one_line(line.text if line else item.template, _MAX_QUOTED_CHARACTERS),
+            "quote": _quote(line.text if line else item.template, selection.log_search),
             "notes": tuple(filter(None, notes)),
             "template": item.template if "<*>" in item.template or not item.lines else "",
             "lines": tuple(LineRow(at=axis.clock(each.at), text=each.text) for each in item.lines),
@@ -154,12 +168,21 @@ def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> I
     )
 
 
+def _quote(line: str, search: str) -> str:
+    """Shorten a line. If the search has matched only far into it, leave out the text before the match."""
+    places = (line.lower().find(word) for word in search.lower().replace("|", " ").split())
+    match = min((place for place in places if place >= 0), default=0)
+    if match > 2 * _CONTEXT_CHARACTERS:
+        line = f"{line[:_CONTEXT_CHARACTERS]} … {line[match - _CONTEXT_CHARACTERS :]}"
+    return text.one_line(line, _MAX_QUOTED_CHARACTERS)
+
+
 def _log_figures(item: LogItem, axis: Axis) -> str:
     if axis.is_selected and (count := lines_in_range(item, axis)) is not None:
         return f"{text.counted(count, 'line')} in this range"
-    if item.trend == "new" or item.before is None:  # a new pattern's first line can precede the estimated onset
-        return text.counted((item.before or 0) + item.since, "line")
-    return f"{item.before:,} → {text.counted(item.since, 'line')}"
+    if item.trend == "rising":
+        return f"{text.counted(item.since, 'line')} since the onset"
+    return text.counted((item.before or 0) + item.since, "line")
 
 
 def _totals(item: LogItem) -> str:

@@ -41,6 +41,7 @@ class InvestigateView(Value):
     Attributes:
         nothing, nothing_detail: The heading and the explanation that replace the tab if there is nothing to show.
         notices: What a reader must know before trusting the rows, such as that only a part was stored.
+        href: The address of the selection that is shown.
         focused: The ID of the item that the page scrolls to.
         coverage: How much of the telemetry that was read is stored.
     """
@@ -57,6 +58,7 @@ class InvestigateView(Value):
     metrics: Lane = Lane()
     logs: Lane = Lane()
     facts: Lane = Lane()
+    href: str = ""
     focused: str = ""
     coverage: str = ""
 
@@ -81,6 +83,7 @@ def investigate_view(data: IncidentData, address: Address) -> InvestigateView:
         metrics=lanes.metrics(),
         logs=lanes.logs(),
         facts=lanes.facts(),
+        href=selection.href(),
         focused=selection.item if summary.item(selection.item) else "",
         coverage=_coverage(summary),
     )

@@ -1,6 +1,7 @@
 """The Investigate tab shows what the address selects, and never presents unread telemetry as normal."""
 
 from dataclasses import replace
+from typing import get_args
 from urllib.parse import parse_qsl
 from zoneinfo import ZoneInfo
 
@@ -9,11 +10,13 @@ import pytest
 from incident_commander.actions.policy import DenyAll
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.telemetry import Snapshot
+from incident_commander.domain.telemetry_summary import EventKind, FactOrigin
 from incident_commander.domain.texts.reader_zone import reading_in
 from incident_commander.telemetry.unconfigured import live_environment
 from incident_commander.views.investigate.axis import Axis
 from incident_commander.views.investigate.clues import clue_rows
 from incident_commander.views.investigate.plots import line_plot
+from incident_commander.views.investigate.rows import EVENT_NAMES, ORIGIN_NAMES
 from incident_commander.views.investigate.selection import Selection
 from incident_commander.views.investigate.tab import investigate_view, precedence
 from incident_commander.views.pages.address import Address
@@ -119,6 +122,14 @@ def test_a_time_range_finds_a_change_that_the_summary_considers_normal():
 )
 def test_the_log_search_needs_all_words_of_one_alternative(search, found):
     assert ids(tab(q=search).logs) == found
+
+
+def test_a_row_quotes_the_part_of_a_long_line_that_the_search_found():
+    assert tab(q="end<").logs.rows[0].quote.endswith("path/end</b>")
+
+
+def test_every_kind_of_event_and_finding_has_a_name():
+    assert (set(EVENT_NAMES), set(ORIGIN_NAMES)) == (set(get_args(EventKind)), set(get_args(FactOrigin)))
 
 
 def test_a_metric_that_was_found_and_added_stays_among_the_plots():

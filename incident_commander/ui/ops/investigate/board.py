@@ -40,6 +40,7 @@ def board() -> rx.Component:
             id="coverage",
         ),
         axis=view.axis,
+        selection=view.href,
         focused=view.focused,
         min_seconds=MIN_SECONDS,
     )

@@ -13,12 +13,13 @@ class _InBrowser(rx.Component):
 class Board(_InBrowser):
     """Gives the plots inside it one cursor, selects the time range that is dragged over, and opens the `focused` item.
 
-    A range is at least `min_seconds` long.
+    `selection` changes when the rows of another selection arrive. A range is at least `min_seconds` long.
     """
 
     tag = "Board"
 
     axis: rx.Var[AxisView]
+    selection: rx.Var[str]
     focused: rx.Var[str]
     min_seconds: rx.Var[int]
 
