@@ -4,11 +4,13 @@ import json
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import pytest
 
 from incident_commander.bench.calibration import Halves, report_of
 from incident_commander.bench.reliability import Stated
+from incident_commander.domain.texts.reader_zone import reading_in
 from incident_commander.replay.recording import RECORDING_FORMAT, write_recording
 from incident_commander.ui import services
 from incident_commander.ui.recordings import Recordings
@@ -51,6 +53,15 @@ async def test_the_first_recording_that_can_be_shown_is_shown_at_its_first_tab(f
     assert state.head.scenario == "database_cascade"
     assert len(state.reasoning.steps) == 11
     assert state.decisions.alternatives == (), "a tab that was not opened was not sent"
+
+
+async def test_the_open_tab_is_sent_again_in_a_newly_chosen_time_zone(folder: Path) -> None:
+    state = await opened("/transparency")
+    assert state.reasoning.steps[1].at == "14:01:20 UTC"
+    with reading_in(ZoneInfo("Asia/Kolkata")):
+        await handler(state, "enter")
+    assert state.reasoning.steps[1].at == "19:31:20 IST"
+    assert "UTC" not in state.reasoning.model_dump_json() + state.head.model_dump_json()
 
 
 async def test_files_that_cannot_be_shown_are_listed_with_their_reason(folder: Path) -> None:

@@ -1,6 +1,7 @@
 """Builds the charts of /transparency from a recording's data."""
 
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_time
 from ...views.recording.analytics import ImpactView
 from ...views.recording.calibration import HeldView
 from ...views.recording.traces import TraceView
@@ -20,7 +21,7 @@ def draw_trace(claim: str, trace: TraceView) -> ChartView:
     level = text.quantity(trace.level, trace.unit)
     return draw(
         f"trace-{claim.replace('.', '-')}",
-        f"{trace.title}, from {text.clock_time(trace.start)} UTC",
+        f"{trace.title}, from {local_time(trace.start)}",
         f"{trace.title}: {extremes or 'no sample'}; {trace.level_name} {level}",
         (
             Series(name=trace.title, tone="ours", values=trace.values),
@@ -41,7 +42,7 @@ def draw_impact(impact: ImpactView) -> ChartView:
         moments.append((impact.alerted_seconds, "first alert", "plain"))
     if impact.acted_seconds is not None:
         moments.append((impact.acted_seconds, "action", "ours"))
-    since = f"since {text.clock_time(impact.start)} UTC" if impact.start else ""
+    since = f"since {local_time(impact.start)}" if impact.start else ""
     return draw(
         "impact",
         f"Cost to customers {since}",

@@ -35,7 +35,7 @@ def _messages() -> rx.Component:
 def _message(row: MessageRow) -> rx.Component:
     return rx.el.li(
         line(
-            [rx.el.time(row.at, " UTC", class_name="muted"), rx.el.strong(row.subject)],
+            [rx.el.time(row.at, class_name="muted"), rx.el.strong(row.subject)],
             rx.el.p(
                 rx.el.span(row.after, " after detection"),
                 rx.el.span("To: ", rx.el.strong(row.audience)),

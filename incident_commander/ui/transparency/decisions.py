@@ -11,6 +11,7 @@ from ..components.icons import icon
 from ..components.panels import columns, empty, event_button, expandable, fact, folded_panel, muted, panel, rows
 from ..components.timeline import event
 from ..components.votes import vote, votes_panel
+from ..operator import OperatorState
 from .evidence import ask_for, produced_by, what_is_there
 from .state import TransparencyState
 
@@ -165,5 +166,5 @@ def _course() -> rx.Component:
         "Events in order",
         rx.el.ol(rx.foreach(TransparencyState.decisions.course, event), class_name="timeline whole"),
         name="course",
-        note="UTC",
+        note=OperatorState.time_zone,
     )

@@ -107,7 +107,7 @@ def _observation(row: ObservationRow) -> rx.Component:
                 rx.el.strong(rx.cond(against, "against", "for")),
                 rx.el.span(row.signal),
                 rx.cond(row.service != "", rx.el.span(row.service)),
-                rx.el.time(row.at, " UTC"),
+                rx.el.time(row.at),
                 _other_source(row.kind, row.source),
                 rx.el.code(
                     row.reference, title="The first characters of this observation's hash, which votes use to cite it"

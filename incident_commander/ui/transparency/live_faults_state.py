@@ -11,6 +11,7 @@ from ...consensus.rule import rule
 from ...domain.base import Value
 from ...domain.fault import FaultInjection
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_date_time
 from ...response.faults import FaultChange, standing
 from ...views.live_vote import LiveVote
 from ...views.operations import Operations
@@ -111,7 +112,7 @@ class LiveFaultsState(OperatorState):
         self.beyond = len(faults) > rule().f
         self.changes = [
             ChangeRow(
-                at=f"{text.date_time(each.at)} UTC",
+                at=local_date_time(each.at),
                 what=_what(each.injection),
                 by=each.injection.by,
                 reason=each.injection.reason,

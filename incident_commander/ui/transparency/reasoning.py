@@ -30,7 +30,7 @@ def _step(row: StepRow) -> rx.Component:
     opened = line(
         summary,
         rx.el.p(
-            rx.cond(row.at != "", rx.el.span("Started at ", row.at, " UTC")),
+            rx.cond(row.at != "", rx.el.span("Started at ", row.at)),
             rx.cond(row.took != "", rx.el.span(row.took, " simulated")),
             rx.cond(row.computed != "", rx.el.span(row.computed, " to compute")),
             rx.cond(row.confidence != "", rx.el.span("Confidence ", row.confidence)),

@@ -2,14 +2,19 @@
 
 import asyncio
 import logging
+from collections.abc import Callable
+from typing import TypeVar
 from urllib.parse import urlencode
 
 import reflex as rx
 
 from ...domain.base import Value
+from ...domain.texts.reader_zone import reader_zone
 from ...replay.recording import Recording, UnreadableRecording
+from ...views.local_times import with_local_times
 from ...views.markdown import as_html_around_figure
 from ...views.pages.incident_data import IncidentData
+from ...views.pages.postmortem_times import postmortem_in_reader_zone
 from ...views.recording.analytics import AnalyticsView, analytics_view
 from ...views.recording.calibration import HeldView, held_view
 from ...views.recording.communication import CommunicationView, communication_view
@@ -34,6 +39,8 @@ from .charts import draw_impact, draw_reliability, draw_trace
 from .own_run_state import own_recording
 
 log = logging.getLogger(__name__)
+
+View = TypeVar("View")
 
 _VERDICTS = {"confirmed": "Cause confirmed", "likely": "Cause likely", "inconclusive": "Cause unknown"}
 
@@ -96,6 +103,7 @@ class TransparencyState(rx.State):
     opened: dict[str, OpenedClaim] = {}
     proof: ProofView = ProofView()
     _digest: str = ""
+    _zone: str = ""
     _sent: list[str] = []
 
     @rx.event()
@@ -135,7 +143,7 @@ class TransparencyState(rx.State):
         if recording is None:
             return
         try:
-            evidence = await asyncio.to_thread(evidence_view, recording, claim)
+            evidence = await _computed(lambda shown: evidence_view(shown, claim), recording)
         except NoSuchClaim:
             return
         trace = evidence.trace
@@ -192,8 +200,10 @@ class TransparencyState(rx.State):
 
     async def _show(self, name: str, recording: Recording) -> None:
         """Load the data for a recording's open tab, unless it is already loaded."""
-        if (name, recording.digest) != (self.name, self._digest):
+        zone = str(reader_zone())
+        if (name, recording.digest, zone) != (self.name, self._digest, self._zone):
             self._forget(name)
+            self._zone = zone
             self._digest, self.head = recording.digest, head_view(name, recording)
             self.label = f"{label(recording.run.scenario)}, case {recording.run.seed}"
         self.problem = ""
@@ -202,31 +212,35 @@ class TransparencyState(rx.State):
         self._sent.append(self.tab)
         match self.tab:
             case "reasoning":
-                self.picture = await asyncio.to_thread(picture_view, recording)
-                self.contributions = await asyncio.to_thread(contributions_view, recording)
-                self.reasoning = await asyncio.to_thread(reasoning_view, recording)
+                self.picture = await _computed(picture_view, recording)
+                self.contributions = await _computed(contributions_view, recording)
+                self.reasoning = await _computed(reasoning_view, recording)
             case "decisions":
-                self.decisions = await asyncio.to_thread(decisions_view, recording)
+                self.decisions = await _computed(decisions_view, recording)
             case "confidence":
-                self.confidence = await asyncio.to_thread(confidence_view, recording)
+                self.confidence = await _computed(confidence_view, recording)
                 self.held = await asyncio.to_thread(held_view)
                 self.reliability = draw_reliability(self.held)
             case "communication":
-                view = communication_view(recording)
-                self.communication = view.model_copy(update={"postmortem": ""})
-                if recording.record is not None:
-                    data = IncidentData.of_recording(name, recording)
-                    self.figure = figure_of(data.record, data.snapshot) or Figure()
-                markdown = with_plotted_peak(view.postmortem, self.figure)
-                self.postmortem, self.postmortem_after = as_html_around_figure(markdown, folded=True)
+                self._show_communication(name, recording)
             case "services":
-                self.services = await asyncio.to_thread(services_view, recording)
+                self.services = await _computed(services_view, recording)
             case "analytics":
-                figures = await asyncio.to_thread(analytics_view, recording)
+                figures = await _computed(analytics_view, recording)
                 self.impact = draw_impact(figures.impact)
                 curves = tuple(curve.model_copy(update={"usd": ()}) for curve in figures.impact.curves)
                 impact = figures.impact.model_copy(update={"curves": curves})
                 self.analytics = figures.model_copy(update={"impact": impact})
+
+    def _show_communication(self, name: str, recording: Recording) -> None:
+        view = communication_view(recording)
+        self.communication = with_local_times(view.updated({"postmortem": ""}), recording.courses.start)
+        if recording.record is None:
+            return
+        data = IncidentData.of_recording(name, recording)
+        self.figure = figure_of(data.record, data.snapshot) or Figure()
+        markdown = postmortem_in_reader_zone(with_plotted_peak(view.postmortem, self.figure), data.record)
+        self.postmortem, self.postmortem_after = as_html_around_figure(markdown, folded=True)
 
     def _forget(self, name: str) -> None:
         """Clear all data of the previously displayed recording."""
@@ -237,6 +251,11 @@ class TransparencyState(rx.State):
         self.picture, self.contributions = PictureView(), ContributionsView()
         self.figure = Figure()
         self.services, self.analytics, self.impact = ServicesView(), AnalyticsView(), ChartView()
+
+
+async def _computed(view_of: Callable[[Recording], View], recording: Recording) -> View:
+    """Compute a view in a thread, and convert the times in its stored sentences to the reader's time zone."""
+    return await asyncio.to_thread(lambda: with_local_times(view_of(recording), recording.courses.start))
 
 
 def card_row(card: Card) -> CardRow:

@@ -44,7 +44,7 @@ def how_it_was_made() -> rx.Component:
         rx.el.p("The incident is simulated, so its true cause is known. The agents were not told that cause."),
         rx.el.p(head.description),
         rx.el.dl(
-            fact("Recorded", rx.fragment(head.recorded, " UTC")),
+            fact("Recorded", head.recorded),
             fact("Scenario", rx.fragment(rx.el.code(head.scenario), ", case ", head.seed)),
             fact("Events in the ledger", head.events),
             fact("Software", head.versions),

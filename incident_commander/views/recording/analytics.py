@@ -12,6 +12,7 @@ from ...domain.incident import STAGES
 from ...domain.practice import Course
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_time
 from ...domain.texts.titles import hypothesis_title
 from ...domain.times import incident_times
 from ...replay.recording import Recording
@@ -270,7 +271,7 @@ def _curve(course: Course, interval: float, prices: dict[str, float], name: str)
         tone=course.name,
         usd=cumulative_usd(course, interval, prices),
         total=text.usd(total_usd(course, interval, prices)),
-        well=f"recovered at {text.clock_time(course.well_at)} UTC" if course.well_at else "not recovered by the end",
+        well=f"recovered at {local_time(course.well_at)}" if course.well_at else "not recovered by the end",
     )
 
 

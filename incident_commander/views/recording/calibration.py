@@ -6,6 +6,7 @@ from ...analysis.learning.calibration import Band, Reliability
 from ...analysis.learning.calibration_report import COMMAND, REPORT, SourceReport, UnreadableReport, load_report
 from ...domain.base import Value
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_date_time
 
 
 class HeldBand(Value):
@@ -54,7 +55,7 @@ def held_view(path: Path = REPORT) -> HeldView:
     first = report.sources[0] if report.sources else None
     return HeldView(
         missing="" if first else f"The report is empty; create it again with {COMMAND}",
-        measured=f"{text.date_time(report.measured_at)} UTC",
+        measured=local_date_time(report.measured_at),
         command=report.command,
         name=first.name if first else "",
         bands=tuple(_band(each) for each in first.raw.bands) if first else (),

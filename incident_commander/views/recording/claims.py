@@ -10,6 +10,7 @@ from ...domain.incident import Stage
 from ...domain.plan import Plan
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local, local_time, zone_name
 from ..decision import check_rows, plan_rows, quorum_view
 from ..findings import prediction_rows
 from .cause_names import cause_heading
@@ -61,8 +62,8 @@ def alert_claims(record: IncidentRecord) -> Iterator[ClaimRow]:
             id=f"alert.{place}",
             text=f"{payload.get('name')} on {payload.get('service') or 'an unknown service'}",
             detail=event_text(event).detail or "No reason was recorded",
-            figure=text.clock_time(event.occurred_at),
-            figure_name="UTC",
+            figure=text.clock_time(local(event.occurred_at)),
+            figure_name=zone_name(event.occurred_at),
             opens="original alert",
         )
 
@@ -92,7 +93,7 @@ def _anomalies(record: IncidentRecord) -> Iterator[ClaimRow]:
         yield ClaimRow(
             id=f"anomaly.{place}",
             text=f"{anomaly.service} {text.metric_text(anomaly.metric)} {_moved(anomaly)}",
-            detail=f"since {text.clock_time(anomaly.onset)} UTC{over}",
+            detail=f"since {local_time(anomaly.onset)}{over}",
             figure=f"{anomaly.score:.3f}",
             figure_name="score",
             share=anomaly.score,
@@ -144,8 +145,8 @@ def interval_text(prediction: Prediction) -> str:
     """
     if prediction.earliest is None:
         return ""
-    earliest, latest = text.clock_time(prediction.earliest), prediction.latest
-    when = f"between {earliest} and {text.clock_time(latest)}" if latest else f"after {earliest} or never"
+    earliest, latest = local_time(prediction.earliest), prediction.latest
+    when = f"between {earliest} and {local_time(latest)}" if latest else f"after {earliest} or never"
     return f"80% likely {when}"
 
 

@@ -5,6 +5,7 @@ from ...domain.base import Digest, Value
 from ...domain.event import Event, Update
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_time
 from ...replay.recording import Recording
 from .producers import ProducerRow, producer_row
 
@@ -64,7 +65,7 @@ def communication_view(recording: Recording) -> CommunicationView:
 
 def _message(record: IncidentRecord, event: Event) -> MessageRow:
     row = MessageRow(
-        at=text.clock_time(event.occurred_at),
+        at=local_time(event.occurred_at),
         after=text.time_between(record.incident.opened_at, event.occurred_at),
         audience="",
         subject="",

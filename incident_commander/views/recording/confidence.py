@@ -11,6 +11,7 @@ from ...domain.event import AgentRun
 from ...domain.findings import Diagnosis, Hypothesis
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_date_time
 from ...replay.recording import Recording
 from ..findings import GapRow, PredictionRow, gap_rows, prediction_rows, times_text
 from .cause_names import cause_heading, cause_in_sentence
@@ -241,7 +242,7 @@ def _truth(recording: Recording, record: IncidentRecord | None) -> TruthView:
     return TruthView(
         cause=cause,
         explanation=answer.explanation,
-        onset=f"{text.date_time(answer.onset)} UTC" if answer.onset else "",
+        onset=local_date_time(answer.onset) if answer.onset else "",
         seen=seen,
         right=report.root_cause.correct,
         right_text="Identified correctly" if report.root_cause.correct else "Not identified",

@@ -11,6 +11,7 @@ from ...domain.event import EventKind
 from ...domain.plan import Plan
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_date_time
 from ...replay.recording import Recording
 from ..decision import (
     ActionView,
@@ -233,5 +234,5 @@ def _certificate(record: IncidentRecord) -> CertificateView:
         rule=f"{rule.required} of {rule.n} agents must choose the same plan. The vote tolerates "
         f"{text.counted(rule.f, 'faulty agent')}.",
         ballots=f"{len(certificate.ballots)} signed votes, including any for other plans",
-        issued=f"{text.date_time(certificate.issued_at)} UTC",
+        issued=local_date_time(certificate.issued_at),
     )

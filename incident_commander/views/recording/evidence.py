@@ -12,6 +12,7 @@ from ...domain.findings import Anomaly, Evidence, Hypothesis, Prediction
 from ...domain.plan import Check, Plan
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_time
 from ...replay.recording import Recording
 from ..sparklines import Sparkline, sparkline
 from .claims import interval_text
@@ -148,7 +149,7 @@ def _anomaly(recording: Recording, record: IncidentRecord, anomaly: Anomaly) -> 
             facts=(
                 FactRow(name="Usual value", text=text.quantity(anomaly.baseline, anomaly.unit)),
                 FactRow(name="Most extreme value", text=text.quantity(anomaly.observed, anomaly.unit)),
-                FactRow(name="Abnormal since", text=f"{text.clock_time(anomaly.onset)} UTC"),
+                FactRow(name="Abnormal since", text=local_time(anomaly.onset)),
                 FactRow(name="When detected", text="still abnormal" if anomaly.ongoing else "back to normal"),
             ),
             producer=producer_row(recording, "detection"),
@@ -236,8 +237,8 @@ def _ballot(recording: Recording, record: IncidentRecord, signed: SignedBallot) 
     unknown = len(judgement.evidence) - len(cited)
     view = EvidenceView(
         facts=(
-            FactRow(name="Cast", text=f"{text.clock_time(ballot.cast_at)} UTC in round {ballot.round}"),
-            FactRow(name="Valid until", text=f"{text.clock_time(ballot.expires_at)} UTC"),
+            FactRow(name="Cast", text=f"{local_time(ballot.cast_at)} in round {ballot.round}"),
+            FactRow(name="Valid until", text=local_time(ballot.expires_at)),
             FactRow(name="Language models that influenced it", text=", ".join(judgement.models) or "none"),
             *_without_models(record, judgement),
             FactRow(name="Signature", text=signed.signature),
@@ -265,10 +266,10 @@ def _check(recording: Recording, record: IncidentRecord, check: Check) -> Eviden
     if receipt is not None:
         moments += [(receipt.received_at, "action"), (receipt.completed_at, "action finished")]
         deadline = receipt.completed_at + timedelta(seconds=check.deadline_seconds)
-        facts.append(FactRow(name="Deadline", text=f"{text.clock_time(deadline)} UTC"))
+        facts.append(FactRow(name="Deadline", text=local_time(deadline)))
     if outcome is not None:
         moments.append((outcome.judged_at, "checked"))
-        facts.append(FactRow(name="Checked", text=f"{text.clock_time(outcome.judged_at)} UTC: {outcome.reason}"))
+        facts.append(FactRow(name="Checked", text=f"{local_time(outcome.judged_at)}: {outcome.reason}"))
     return EvidenceView(
         facts=tuple(facts),
         producer=producer_row(recording, "verification"),
@@ -300,7 +301,7 @@ def _observation(evidence: Evidence) -> ObservationRow:
         signal=text.signal_word(evidence.signal),
         service=evidence.service or "",
         what=evidence.what,
-        at=text.clock_time(evidence.when),
+        at=local_time(evidence.when),
         weight=evidence.weight,
         weight_text=f"{evidence.weight:+.2f}",
         share=0.0,

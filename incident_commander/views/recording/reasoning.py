@@ -8,6 +8,7 @@ from ...domain.event import AgentRun, Event, EventKind
 from ...domain.incident import STAGES, Stage
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_time
 from ...replay.recording import Recording
 from ..timeline import timeline_row
 from .claims import ClaimRow, alert_claims, stage_claims
@@ -90,7 +91,7 @@ def _alerts(recording: Recording, record: IncidentRecord) -> StepRow:
         name="alerts",
         label="Alerts",
         ran=True,
-        at=text.clock_time(record.incident.began_at),
+        at=local_time(record.incident.began_at),
         conclusion=f"{text.counted(len(grouped), 'alert')} grouped into one incident",
         claims=tuple(alert_claims(record)),
         claims_name="Why they belong together",
@@ -112,7 +113,7 @@ def _step(recording: Recording, record: IncidentRecord, stage: Stage) -> StepRow
     run = _run(record, stage)
     return step.model_copy(
         update={
-            "at": text.clock_time(started.occurred_at) if started else "",
+            "at": local_time(started.occurred_at) if started else "",
             "took": _time(finished, "clock_seconds", text.duration),
             "computed": _time(finished, "wall_ms", text.milliseconds),
             "conclusion": _conclusion(record, stage),

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from ...domain.base import Value
 from ...domain.texts import wording as text
+from ...domain.texts.reader_zone import local_date_time
 from ...domain.usage import ENDPOINT_KINDS
 from ...replay.recording import Recording
 from ..insights import answering
@@ -51,7 +52,7 @@ def head_view(name: str, recording: Recording) -> HeadView:
         description=recording.description,
         scenario=recording.run.scenario,
         seed=recording.run.seed,
-        recorded=text.date_time(recording.recorded_at),
+        recorded=local_date_time(recording.recorded_at),
         versions=", ".join(f"{what} {version}" for what, version in recording.versions.items()),
         judgement=_judgement(recording),
         right=recording.report.root_cause.correct,

@@ -29,7 +29,7 @@ def test_a_cause_opens_to_what_speaks_for_and_against_it_with_weights_and_their_
     assert [(row.what, row.weight_text) for row in view.contra] == [("CPU stayed at 38%", "-0.30")]
     assert view.balance == "+0.90 (+1.20 for, -0.30 against)"
     assert view.pro[0].share == 100
-    assert (view.pro[0].signal, view.pro[0].at, view.pro[0].kind) == ("metrics", "14:00:10", "simulated")
+    assert (view.pro[0].signal, view.pro[0].at, view.pro[0].kind) == ("metrics", "14:00:10 UTC", "simulated")
 
 
 def test_an_anomaly_opens_to_its_metric_with_its_usual_value_and_its_onset() -> None:

@@ -33,7 +33,7 @@ SILENT = quiet.recording(alarm=False)
 def test_the_label_says_what_was_recorded_when_and_by_what() -> None:
     head = head_view("one", RECORDING)
     assert (head.name, head.scenario, head.seed) == ("one", "database_cascade", 7)
-    assert head.recorded == "2026-01-03 15:00:00"
+    assert head.recorded == "2026-01-03 15:00:00 UTC"
     assert head.versions == "incident-commander 0.1.0"
     assert (head.unasked, head.services) == ("No language model was used", ())
     assert head.judgement == (
@@ -73,7 +73,7 @@ def test_the_steps_stand_in_order_with_both_clocks_apart() -> None:
     steps = reasoning_view(RECORDING).steps
     assert [step.name for step in steps] == ["alerts", *STAGES]
     detect = steps[1]
-    assert (detect.at, detect.took, detect.computed) == ("14:01:20", "2 s", "91 ms")
+    assert (detect.at, detect.took, detect.computed) == ("14:01:20 UTC", "2 s", "91 ms")
     assert detect.conclusion == "1 abnormal metric found"
     assert detect.confidence == "97%"
     assert not next(step for step in steps if step.name == "learn").ran
@@ -138,10 +138,10 @@ def test_an_interval_is_shown_only_where_one_was_recorded() -> None:
     assert [row.interval for row in confidence_view(RECORDING).forecasts] == [""]
     trend = story.PREDICTION.model_copy(update={"earliest": story.at(180), "latest": story.at(260)})
     row = confidence_view(_predicting(trend.model_dump(mode="json"))).forecasts[0]
-    assert row.interval == "80% likely between 14:03:00 and 14:04:20"
+    assert row.interval == "80% likely between 14:03:00 UTC and 14:04:20 UTC"
     never = story.PREDICTION.model_copy(update={"earliest": story.at(180)})
     row = confidence_view(_predicting(never.model_dump(mode="json"))).forecasts[0]
-    assert row.interval == "80% likely after 14:03:00 or never"
+    assert row.interval == "80% likely after 14:03:00 UTC or never"
 
 
 def test_predictions_are_held_against_what_came_to_pass() -> None:
@@ -160,7 +160,7 @@ def test_the_interval_of_a_share_is_wilsons(hits: int, scored: int, low: float, 
 def test_a_message_says_to_whom_when_and_by_which_channel_it_went() -> None:
     view = communication_view(RECORDING)
     (message,) = view.messages
-    assert (message.audience, message.at, message.after) == ("The on-call engineer", "14:03:31", "2 min 26 s")
+    assert (message.audience, message.at, message.after) == ("The on-call engineer", "14:03:31 UTC", "2 min 26 s")
     assert (message.channel, message.sent) == ("Sent to slack", True)
     assert story.HOSTILE in message.subject, "text is passed on as it is; the page shows it as text"
     assert view.postmortem == recorded.POSTMORTEM

@@ -22,6 +22,8 @@ MIN_WEIGHT = 0.5
 FULL_WEIGHT = 6.0
 """The weight of the widest line. The strongest rules give about this much."""
 
+_RESTATEMENT = "No fault that was seen in a dependency explains this"
+"""The beginning of the evidence that repeats a cause, whose observation is quoted by other evidence."""
 _TIME = re.compile(r" (?:at|since) \d\d:\d\d(?::\d\d)? UTC")
 _SENTENCE = re.compile(r'(?:"[^"]*"|.)+?(?:\.(?= [A-Z\d])|$)', re.DOTALL)
 """A sentence does not end inside a quoted log line."""
@@ -130,8 +132,7 @@ def _strongest_per_signal(cause: Hypothesis) -> list[Evidence]:
     """Return the strongest support from each kind of telemetry. A repetition of the alert or the cause is left out."""
     strongest: dict[str, Evidence] = {}
     for each in _strongest(cause.evidence):
-        repeats_title = bool(cause.title) and cause.title in each.what
-        if each.signal != "alerts" and not repeats_title:
+        if each.signal != "alerts" and not each.what.startswith(_RESTATEMENT):
             strongest.setdefault(each.signal, each)
     return list(strongest.values())
 
