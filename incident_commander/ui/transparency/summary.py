@@ -27,7 +27,7 @@ def summary() -> rx.Component:
             id="label",
         ),
         rx.el.p(
-            "When a service fails, five software agents find the cause, vote on a fix, apply it and verify it. "
+            "When a service fails, software agents find the cause, vote on a fix, apply it and verify it. "
             "This page shows their reasoning.",
             class_name="introduction",
         ),

@@ -82,13 +82,14 @@ def _contribution(service: AiService, usage: Sequence[Usage]) -> Contribution:
     origin = _origin(calls, answered)
     label, verb = _WORDS[origin]
     jobs = dict.fromkeys(_JOBS[each.task] for each in answered or calls) or [_JOBS[main_task]]
+    details = "calls" if usage else "answers"
     return Contribution(
         service=service,
         name=name,
         origin=origin,
         origin_text=label,
         text=f"{verb} {text.listed(list(jobs))}",
-        anchor={"emulated": "requests", "failed": "calls"}.get(origin, "answers"),
+        anchor="requests" if origin == "emulated" else details,
     )
 
 

@@ -58,8 +58,9 @@ def test_every_node_is_connected_and_every_line_has_the_sign_of_its_recorded_wei
 def test_a_cause_that_a_deployment_caused_does_not_compete_with_a_bad_deployment():
     run = shipped(LEAKING_DEPLOYMENT)
     view, confidence = picture_view(run), confidence_view(run)
-    (deployment,) = view.causes[0].notes
-    assert deployment.removeprefix("Caused by ") in view.fix.title
+    deployment = run.record.chosen.action.arguments["reference"]
+    assert " ".join((view.causes[0].title, *view.causes[0].notes)).count(deployment) == 1
+    assert deployment in view.fix.title
     assert [each.title for each in view.causes[1:]] == ["A bug in gateway", "A bug in storefront"]
     assert confidence.hypotheses[1].text == "A different fault in accounts from the same change"
     for shown in (view, confidence, reasoning_view(run)):
@@ -78,7 +79,7 @@ def test_an_inconclusive_run_without_a_quorum_has_no_root_cause_and_no_fix():
     assert view.inconclusive.title == "No cause was found"
     assert {(each.label, each.tone) for each in view.causes} == {("", "")}
     assert [line.source for line in view.lines if line.target == "vote"] == ["inconclusive"]
-    assert (view.vote.title, view.vote.notes) == ("3 of 5 agents agree", ("No decision: 4 were needed.",))
+    assert (view.vote.title, view.vote.notes[0]) == ("3 of 5 agents agree", "No decision: 4 were needed.")
     assert (view.fix.title, view.result.title) == ("No action ran", "Handed to a person")
 
 

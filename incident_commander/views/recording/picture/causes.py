@@ -83,11 +83,13 @@ def weighed_evidence(
 
 def _cause(hypothesis: Hypothesis, letter: str, diagnosis: Diagnosis) -> CauseNode:
     is_accepted = hypothesis == diagnosis.cause
+    title = cause_heading(hypothesis, diagnosis)
+    omits_change = hypothesis.change is not None and hypothesis.change not in title
     return CauseNode(
         id=f"cause-{hypothesis.rank}",
         label=f"{text.sentence(diagnosis.verdict)} root cause" if is_accepted else "",
-        title=cause_heading(hypothesis, diagnosis),
-        notes=(_attribution(hypothesis),) if is_accepted and hypothesis.change else (),
+        title=title,
+        notes=(_attribution(hypothesis),) if is_accepted and omits_change else (),
         tone="leading" if is_accepted else "",
         tab="reasoning",
         anchor=f"claim-hypothesis.{hypothesis.rank}",

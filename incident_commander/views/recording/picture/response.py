@@ -33,15 +33,11 @@ def vote_node(quorum: QuorumView) -> Node:
     node = Node(id="vote", tab="decisions", anchor="ballots")
     if quorum.state == "none":
         return node.updated({"title": "There was no vote", "notes": (quorum.reason,) if quorum.reason else ()})
-    is_decided = quorum.state == "reached"
-    needed = f"A decision needs {quorum.required}." if is_decided else f"No decision: {quorum.required} were needed."
-    return node.updated(
-        {
-            "title": f"{quorum.leading} of {quorum.n} agents agree",
-            "notes": (needed,),
-            "tone": "good" if is_decided else "warn",
-        }
-    )
+    node = node.updated({"title": f"{quorum.leading} of {quorum.n} agents agree"})
+    if quorum.state == "reached":
+        return node.updated({"notes": (f"A decision needs {quorum.required}.",), "tone": "good"})
+    leading = (f"Leading plan: {quorum.leading_plan}",) if quorum.leading_plan else ()
+    return node.updated({"notes": (f"No decision: {quorum.required} were needed.", *leading), "tone": "warn"})
 
 
 def fix_node(record: IncidentRecord) -> Node:
