@@ -9,7 +9,7 @@ from ..domain.pins import Pin
 from ..domain.telemetry import Window
 from ..domain.telemetry_summary import EventKind, Item, LogItem, MetricItem, TelemetrySummary
 from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import local, zone_name
+from ..domain.texts.reader_zone import local
 from .timeline import TimelineRow
 
 _MAX_QUOTATION_LENGTH = 600
@@ -78,9 +78,12 @@ def _timeline_row(pin: Pin) -> TimelineRow:
 
 
 def _markdown(pin: Pin) -> str:
-    """Write a pin as a paragraph and an indented code block, in which no character has a meaning."""
-    described, at = _describe(pin.item), local(pin.at)
-    heading = f"**{plain(described.title)}**, {at.day} {at:%b %H:%M:%S} {zone_name(at)}."
+    """Write a pin as a paragraph and an indented code block, in which no character has a meaning.
+
+    Like the rest of the document, it is in UTC. The page converts the times when it shows the document.
+    """
+    described = _describe(pin.item)
+    heading = f"**{plain(described.title)}**, {pin.at.day} {pin.at:%b %H:%M:%S} UTC."
     paragraph = " ".join(filter(None, (heading, plain(described.figures), f"Pinned by {plain(pin.by)}.")))
     return f"{paragraph}\n\n    {described.quotation}"
 

@@ -117,10 +117,11 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     page.get_by_role("link", name="Investigate", exact=True).first.click()
     work = page.locator("#model-at-work")
     expect(work.get_by_role("log").locator("li")).to_contain_text(STEPS)
-    height = work.bounding_box()["height"]
+    expect(page.locator("#board")).to_contain_text("request_rate")
+    place = work.bounding_box()
     model.may_answer.set()
     expect(work.locator(".model-status")).to_contain_text("The model suggests a problem in orders")
-    assert work.bounding_box()["height"] == height
+    assert work.bounding_box() == place
 
     sign_in(page, remember=True)
     work.get_by_text("Show all steps and the cited lines").click()

@@ -76,8 +76,8 @@ async def test_steps_say_what_was_read_and_found_but_never_repeat_the_models_wor
         "Read the metrics of checkout over time: 1 metric",
         "Read the changes to checkout: 1 change",
         "Made a claim that was rejected",
-        "The model suggests a problem in checkout (high confidence)",
     ]
+    assert work.status == "The model suggests a problem in checkout (high confidence)."
     limited = model_work(record_within(stored(done), [CHECKOUT]), NOW)
     assert {each.in_one_line for each in limited.steps[1:-2]} == {"Called a tool"}
 

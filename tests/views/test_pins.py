@@ -2,6 +2,7 @@
 
 import asyncio
 from datetime import timedelta
+from zoneinfo import ZoneInfo
 
 import pytest
 from markdown_it import MarkdownIt
@@ -9,6 +10,7 @@ from markdown_it import MarkdownIt
 from incident_commander.domain.base import utc_now
 from incident_commander.domain.telemetry import Window
 from incident_commander.domain.telemetry_summary import EventItem, FactItem, LogItem, LogLine, TelemetrySummary
+from incident_commander.domain.texts.reader_zone import reading_in
 from incident_commander.response.people.pins import MAX_PINS
 from incident_commander.response.summaries.storage import store_summary
 from incident_commander.store.manual_changes import NotPossible, append
@@ -18,7 +20,7 @@ from incident_commander.views.pages.reading import Pages
 from tests.access.team import team_in
 
 NOW = utc_now()
-HOSTILE = "``` <img src=x> [pay](https://evil.example) **bold** | # heading"
+HOSTILE = "``` <img src=x> [pay](https://evil.example) **bold** | # heading at 12:00:00 UTC"
 LOG = LogItem(
     id="log",
     service="cart",
@@ -99,10 +101,16 @@ async def test_the_internal_postmortem_has_later_pins_as_text_but_never_stores_t
     await cart.run("resolve", reason="fixed")
     await cart.run("pin", "log")
 
-    shown = (await cart.tab("postmortem")).postmortem
+    with reading_in(ZoneInfo("Asia/Tokyo")):
+        shown = (await cart.tab("postmortem")).postmortem
+    assert " JST. The log had 41 such lines" in shown.html_after
+    assert "JST" not in shown.markdown
     assert shown.markdown.index("## Summary") < shown.markdown.index("## Pinned") < shown.markdown.index("## Key")
     assert "evil.example" not in shown.source
-    assert "<code>``` &lt;img src=x&gt; [pay](https://evil.example) **bold** | # heading\n</code>" in shown.html_after
+    assert (
+        "<code>``` &lt;img src=x&gt; [pay](https://evil.example) **bold** | # heading at 12:00:00 UTC\n"
+        in shown.html_after
+    )
 
     await cart.run("postmortem", markdown="# Rewritten", revision="0")
     download = (await cart.team.operator.get(f"{cart.api}/postmortem/file")).text

@@ -15,7 +15,7 @@ class ModelWork(Value):
 
     Attributes:
         status: What the model is doing, what it concluded, or why it stopped.
-        steps: The steps so far, oldest first.
+        steps: The steps so far, oldest first. The conclusion is left out, because `status` has it.
     """
 
     status: str = ""
@@ -33,6 +33,6 @@ def model_work(record: IncidentRecord, now: datetime) -> ModelWork:
     return ModelWork(
         status=status or doing(newest),
         running=not newest.ended,
-        steps=step_lines(newest),
+        steps=tuple(each for each in step_lines(newest) if f"{each.text}." != status),
         cited=cited_lines(citations_of(newest)),
     )

@@ -33,6 +33,7 @@ def model_at_work() -> rx.Component:
         latest_steps(),
         everything,
         name="model-at-work",
+        aside=rx.el.span("Not verified", class_name="muted"),
     )
     return rx.cond(work.status != "", shown)
 

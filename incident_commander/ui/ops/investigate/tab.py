@@ -30,12 +30,15 @@ def investigate() -> rx.Component:
 
 def _state() -> rx.Component:
     step = LiveState.precedence.next_step
+    unknown = rx.el.span(rx.el.strong("The root cause is not known."), " ", step)
     line = rx.el.p(
-        rx.el.span(rx.el.strong("The root cause is not known."), " ", step),
+        rx.cond(step != "", unknown, rx.el.span("The Now tab has the cause and the next step.")),
         rx.el.a("See the status", href="?tab=now"),
         id="investigate-state",
     )
-    return rx.cond(step != "", line)
+    # The line stays when a model names a cause, because removing it would move the page under the reader.
+    has_model = (LiveState.model_work.status != "") & ~LiveState.about.ended & (LiveState.about.blind.reason == "")
+    return rx.cond((step != "") | has_model, line)
 
 
 def _overview() -> rx.Component:
