@@ -135,9 +135,10 @@ def cited_lines(citations: Iterable[Citation]) -> tuple[CitedLine, ...]:
 
 def citations_of(investigation: ModelInvestigation) -> list[Citation]:
     """Return each line that an investigation cites, once."""
-    judgements = (step.judgement for step in investigation.steps)
-    answers = filter(None, (investigation.conclusion, *investigation.suggestions, *judgements))
-    return list({key_of(each): each for answer in answers for each in answer.citations}.values())
+    judgements = (*investigation.suggestions, *(step.judgement for step in investigation.steps if step.judgement))
+    of_conclusion = investigation.conclusion.citations if investigation.conclusion else ()
+    cited = (*of_conclusion, *(each for judgement in judgements for each in judgement.citations))
+    return list({key_of(each): each for each in cited}.values())
 
 
 def key_of(citation: Citation) -> str:
