@@ -67,6 +67,12 @@ def quotation_lines(diagnosis: Diagnosis) -> tuple[str, ...]:
     return tuple(text.one_line(each, _MAX_LINE_CHARACTERS) for each in quotations)
 
 
+def quotations_beyond_alert(diagnosis: Diagnosis | None) -> tuple[str, ...]:
+    """Return the quotations for a page that shows the alert's own text, without those that only repeat that text."""
+    quotations = quotation_lines(diagnosis) if diagnosis else ()
+    return tuple(each for each in quotations if not each.startswith("the alert ") or ". Its value is " in each)
+
+
 def _without_title(quotation: str, title: str) -> str:
     """Drop an introduction that repeats the title. If it adds one name, such as that of an operation, keep the name."""
     introduction, _, quoted = quotation.partition(": ")

@@ -11,7 +11,7 @@ from ...domain.model_opinion import ModelOpinion
 from ...domain.record import IncidentRecord
 from ...domain.telemetry import Snapshot
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import quotation_lines
+from ...domain.texts.diagnosis_texts import quotations_beyond_alert
 from ...domain.texts.messages import some_of
 from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import (
@@ -117,7 +117,7 @@ def summary_of_record(
         cause=opinion_title(leading) if leading else _built_in_cause(record),
         cause_label=title_label(leading) if leading else "",
         other_opinion=_other_opinion(opinion),
-        evidence=_evidence(record),
+        evidence=quotations_beyond_alert(record.diagnosis),
         missing=missing_data(record.diagnosis),
         handover=assignment_line(record) if pending_handover(record) else "",
         next_step=step if options else new_step or step,
@@ -137,9 +137,3 @@ def _other_opinion(opinion: ModelOpinion | None) -> str:
 
 def _built_in_cause(record: IncidentRecord) -> str:
     return cause_summary(record) or ("" if record.incident.ended_at else "The root cause is not known yet.")
-
-
-def _evidence(record: IncidentRecord) -> tuple[str, ...]:
-    """Return the quotations, except for those of an alert, which only repeat the symptom and add raw labels."""
-    quotations = quotation_lines(record.diagnosis) if record.diagnosis else ()
-    return tuple(each for each in quotations if not each.startswith("the alert "))

@@ -9,7 +9,7 @@ from ...domain.model_proposals import proposal_of, why_not_requested
 from ...domain.record import IncidentRecord, impact_now
 from ...domain.risk import Risk
 from ...domain.texts import wording as text
-from ...domain.texts.diagnosis_texts import has_finding, quotation_lines
+from ...domain.texts.diagnosis_texts import has_finding, quotations_beyond_alert
 from ...domain.texts.messages import some_of
 from ...domain.texts.missing_data import missing_data
 from ...domain.texts.model_texts import opinion_notes, opinion_title, opinion_with_agreement
@@ -99,7 +99,7 @@ def answers_view(data: IncidentData) -> AnswersView:
     view = AnswersView(
         firing=_firing(data),
         what=_cause(data),
-        quotations=quotation_lines(record.diagnosis) if record.diagnosis else (),
+        quotations=quotations_beyond_alert(record.diagnosis),
         missing=missing_data(record.diagnosis),
         began=_began(record),
         affected=_affected(data),
