@@ -119,7 +119,7 @@ def _check(incident: Incident, query: LiveQuery, rights: Rights) -> None:
 
 def _service_named(name: str, known: Collection[ServiceName], seen: Observations) -> ServiceName:
     """Return the known service with a name. An alias is not accepted, because the right was checked for the name."""
-    listed = (each.name for each in (*seen.topology.services, *seen.topology.machines))
+    listed = (*(each.name for each in seen.topology.services), *(each.name for each in seen.topology.machines))
     read = {each.service for part in (seen.metrics, seen.logs) for each in part}
     service = next((each for each in (*known, *listed, *read) if each.lower() == name.lower()), None)
     if service is None:

@@ -118,7 +118,10 @@ def _why_nothing(data: IncidentData, address: Address) -> tuple[str, str]:
 
 
 def _is_being_summarised(data: IncidentData) -> bool:
-    return data.record.incident.status == "open" and (data.summary is None or data.summary.is_partial)
+    """Return whether a summary is still to come. It is made after the investigation, if that has read telemetry."""
+    incident = data.record.incident
+    is_due = incident.status == "open" or (incident.ended_at is None and data.snapshot.window is not None)
+    return is_due and (data.summary is None or data.summary.is_partial)
 
 
 def _notices(data: IncidentData, summary: TelemetrySummary, selection: Selection, axis: Axis) -> tuple[str, ...]:

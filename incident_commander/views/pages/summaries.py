@@ -1,7 +1,10 @@
 """Provides the summary of an incident's telemetry for a viewer, also if none was stored."""
 
-from collections.abc import Iterator
+import re
+from collections.abc import Iterator, Set
 from datetime import datetime, timedelta
+from functools import lru_cache
+from urllib.parse import unquote, urlsplit
 
 from ...domain.base import ServiceName
 from ...domain.findings import Anomaly, Defect
@@ -23,6 +26,7 @@ from ..limited import Within
 from .address import is_within
 
 _MAX_CLUES = 3
+_CACHED_LINKS = 512
 _MARGIN = timedelta(minutes=5)
 """The time that the window includes before and after the onset, if nothing else was stored."""
 _HIDDEN_REASON = "not everything could be read from the source"
@@ -42,12 +46,8 @@ def summary_within(summary: TelemetrySummary, incident: Incident, within: Within
     def may_read(service: str | None) -> bool:
         return service is not None and service.lower() in allowed
 
-    def without_others(item: Item) -> Item:
-        if item.about is None or may_read(item.about):
-            return item
-        return item.updated({"about": None, "meaning": ""} if item.kind in ("metric", "log") else {"about": None})
-
-    items = [without_others(each) for each in summary.items if may_read(each.service)]
+    others = {each.name.lower() for each in summary.services} - allowed
+    items = [_without_others(each, allowed, others) for each in summary.items if may_read(each.service)]
     if is_guest:
         public = (each for each in items if each.kind in ("metric", "event") and each.id not in summary.queried)
         items = [each.updated({"link": "", "source": ""}) for each in public]
@@ -65,6 +65,20 @@ def summary_within(summary: TelemetrySummary, incident: Incident, within: Within
             "gaps": tuple(dict.fromkeys(gaps)),
         }
     )
+
+
+def _without_others(item: Item, allowed: Set[str], others: Set[str]) -> Item:
+    """Remove what an item says about other services. The query in a link can name those that it must tell apart."""
+    if item.link and not _names_in(item.link).isdisjoint(others):
+        item = item.updated({"link": ""})
+    if item.about is None or item.about.lower() in allowed:
+        return item
+    return item.updated({"about": None, "meaning": ""} if item.kind in ("metric", "log") else {"about": None})
+
+
+@lru_cache(maxsize=_CACHED_LINKS)
+def _names_in(link: str) -> frozenset[str]:
+    return frozenset(re.findall(r"[\w.-]+", unquote(urlsplit(link).query).replace("\\", "").lower()))
 
 
 def completed(stored: TelemetrySummary | None, record: IncidentRecord, snapshot: Snapshot) -> TelemetrySummary:
@@ -95,8 +109,9 @@ def _derived(record: IncidentRecord, snapshot: Snapshot) -> TelemetrySummary:
     )
     causes = found.hypotheses if found else ()
     facts = (_fact(each.defect, each.probability, masks) for each in causes if each.defect)
+    every: list[Item] = [*_metrics(snapshot, record.anomalies, masks), *facts, *events]
     items: dict[str, Item] = {}
-    for item in (*_metrics(snapshot, record.anomalies, masks), *facts, *events):
+    for item in every:
         items.setdefault(item.id, item)
     abnormal = [each for each in items.values() if each.weight and not (each.kind == "metric" and each.alert)]
     return TelemetrySummary(

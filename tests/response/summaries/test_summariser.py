@@ -133,7 +133,7 @@ def test_a_recording_keeps_every_clue(summary, monkeypatch):
 async def test_a_limited_reader_gets_nothing_about_other_services(team, summary):
     incident = await team.incident("search")
     gap = Gap(signal="logs", reason="the logs of checkout could not be read", remedy="fix checkout")
-    blaming = {"about": CHECKOUT, "meaning": "checkout does not answer"}
+    blaming = {"about": CHECKOUT, "meaning": "checkout does not answer", "link": "http://p/graph?q=a%7Ccheckout"}
     items = tuple(each.updated(blaming) if each.kind == "log" else each for each in summary.items)
     await store_summary(team.commander.database, incident, summary.updated({"gaps": (gap,), "items": items}))
     own = await shown(team, incident, ("search",))

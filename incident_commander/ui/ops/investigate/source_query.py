@@ -99,7 +99,7 @@ def source_button(signal: str) -> rx.Component:
     button = event_button(
         _OPENERS[signal],
         style="quiet-button source-button",
-        on_click=SourceQueryState.toggle(signal),
+        on_click=SourceQueryState.toggle(signal),  # type: ignore[misc]
         aria_expanded=_is_open(signal),
     )
     return rx.cond(LiveState.source_query.is_offered, button)
