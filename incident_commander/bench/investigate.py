@@ -84,7 +84,7 @@ async def _on_server(
         answers: list[float] = []
         tests: list[float] = []
         probes = (
-            asyncio.create_task(_repeat(lambda: _milliseconds(client.get("/health/live")), _LOOK_SECONDS, answers)),
+            asyncio.create_task(_repeat(lambda: _request(client, "GET", "/health/live"), _LOOK_SECONDS, answers)),
             asyncio.create_task(_repeat(lambda: _test_page(client, channels), _TEST_PAGES_APART_SECONDS, tests)),
         )
         summary, summarised = await _summary(database, incident, None), time.monotonic()
@@ -180,12 +180,13 @@ def _size(summary: TelemetrySummary) -> str:
 
 
 async def _test_page(client: httpx.AsyncClient, channels: Iterator[str]) -> float:
-    return await _milliseconds(client.post("/api/notify/test", json={"name": next(channels)}))
+    return await _request(client, "POST", "/api/notify/test", {"name": next(channels)})
 
 
-async def _milliseconds(request: Awaitable[httpx.Response]) -> float:
+async def _request(client: httpx.AsyncClient, method: str, path: str, body: object = None) -> float:
+    """Send a request, and return the milliseconds until it was answered."""
     began = time.perf_counter()
-    (await request).raise_for_status()
+    (await client.request(method, path, json=body)).raise_for_status()
     return (time.perf_counter() - began) * 1000
 
 
