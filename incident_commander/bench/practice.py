@@ -12,11 +12,12 @@ from ..composition import Commander, build, running
 from ..domain.alert import Alert
 from ..domain.base import RunId
 from ..domain.event import Event, EventKind
-from ..domain.practice import TrueCause
+from ..domain.practice import Courses, TrueCause
 from ..domain.settings import Settings
 from ..domain.telemetry import Signal, Topology
 from ..ingest import Sns
 from ..replay.run_report import RunReport
+from ..response.stage_context import load_record
 from ..sandbox.topology import Company
 from .figures import sample_lag
 
@@ -37,6 +38,7 @@ class WatchedRun:
         events: The events of its incident, oldest first.
         seconds: The wall-clock time from the start to the report.
         lags_ms: Delays of the event loop, sampled every `LAG_PERIOD_SECONDS`.
+        courses: The customer impact with each responder.
     """
 
     report: RunReport
@@ -46,6 +48,7 @@ class WatchedRun:
     events: tuple[Event, ...]
     seconds: float
     lags_ms: tuple[float, ...]
+    courses: Courses
 
     @property
     def alert_to_plan_seconds(self) -> float | None:
@@ -110,15 +113,18 @@ async def watch_one(commander: Commander, scenario: str, seed: int) -> WatchedRu
     seconds = time.perf_counter() - begun
     async with commander.database.read() as unit:
         alerts = await unit.alerts.of_incident(report.incident_id) if report.incident_id else ()
-        events = await unit.ledger.of_incident(report.incident_id) if report.incident_id else ()
+    record = await load_record(commander.database, report.incident_id) if report.incident_id else None
     return WatchedRun(
         report=report,
         answer=await commander.company.answer(run.id),
         topology=commander.company.topology(),
         alerts=alerts,
-        events=events,
+        events=record.events if record else (),
         seconds=seconds,
         lags_ms=tuple(lags),
+        courses=await commander.company.courses(
+            run.id, record.predictions if record else (), record.incident if record else None
+        ),
     )
 
 

@@ -11,7 +11,7 @@ import numpy as np
 from ..actions.catalogue import Catalogue
 from ..domain.base import Value
 from ..domain.telemetry import Signal
-from ..replay.case_results import CaseResult, CaseResults, ending_of
+from ..replay.case_results import CaseResult, CaseResults, ending_of, figures_of
 from ..replay.run_report import RunReport
 from .figures import or_dash, seeds_tried, table
 from .guessers import oldest_alert_guess, random_guess
@@ -153,7 +153,12 @@ def case_results(runs: Sequence[WatchedRun], seeds: int, first_seed: int) -> Cas
         computed_at=datetime.now(UTC).replace(microsecond=0),
         command=f"incident-commander bench scenarios --seeds {seeds} --first-seed {first_seed} --save",
         cases=tuple(
-            CaseResult(scenario=run.report.scenario, seed=run.report.seed, ending=ending_of(run.report, run.events))
+            CaseResult(
+                scenario=run.report.scenario,
+                seed=run.report.seed,
+                ending=ending_of(run.report, run.events),
+                figures=figures_of(run.courses, run.answer),
+            )
             for run in runs
         ),
     )

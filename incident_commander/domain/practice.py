@@ -195,3 +195,8 @@ class Courses(Value):
     ours: Course
     human: Course
     nobody: Course
+
+    @property
+    def requests_per_hour(self) -> float:
+        """The shop's traffic at the start of the run. It is at least 1, so that a revenue can be divided by it."""
+        return max(1.0, self.nobody.requests_per_second[0] * 3600)

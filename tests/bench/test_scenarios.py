@@ -18,6 +18,7 @@ from incident_commander.replay.run_report import (
     RootCauseReport,
     RunReport,
 )
+from tests.ui.recorded import courses
 
 API, DATABASE = ServiceName("orders-api"), ServiceName("orders-db")
 TOPOLOGY = Topology(services=(Service(name=API, kind="api"), Service(name=DATABASE, kind="database")))
@@ -58,7 +59,9 @@ def run(
         harmful=(),
         explanation="",
     )
-    return WatchedRun(report, answer, TOPOLOGY, alerts=(), events=(), seconds=seconds, lags_ms=(1.0, 2.0))
+    return WatchedRun(
+        report, answer, TOPOLOGY, alerts=(), events=(), seconds=seconds, lags_ms=(1.0, 2.0), courses=courses()
+    )
 
 
 RUNS = [
@@ -133,4 +136,5 @@ def test_saved_cases_say_how_each_ended_and_a_wrong_action_is_harm_even_if_resol
     ]
     results = case_results(runs, 3, 7)
     assert [case.ending for case in results.cases] == ["fixed", "handed_over", "harm"]
+    assert results.cases[0].figures.avoided == {"usd_per_failed_request": 6000}
     assert results.command == "incident-commander bench scenarios --seeds 3 --first-seed 7 --save"

@@ -14,7 +14,7 @@ from incident_commander.bench import calibration
 from incident_commander.bench.diagnoses import diagnose_world, diagnose_worlds
 from incident_commander.bench.practice import practising, watch_one
 from incident_commander.cli.recordings import chosen_recordings
-from incident_commander.replay.case_results import RESULTS_FILE, CaseResults, ending_of
+from incident_commander.replay.case_results import RESULTS_FILE, CaseResults, ending_of, figures_of
 from incident_commander.sandbox.scenarios import load_scenarios
 
 from ..forked import run_command
@@ -70,6 +70,10 @@ async def test_the_cases_on_the_demo_page_end_as_stored(scenario: str | None) ->
         for case in cases:
             run = await watch_one(commander, case.scenario, case.seed)
             assert ending_of(run.report, run.events) == case.ending, f"{case}\n{stale(stored.command)}"
+            if case.figures is not None:
+                figures = figures_of(run.courses, run.answer)
+                assert figures.avoided == pytest.approx(case.figures.avoided, rel=0.001), stale(stored.command)
+                assert figures.recovery_seconds == case.figures.recovery_seconds, stale(stored.command)
 
 
 def test_the_calibration_was_measured_on_the_probabilities_that_the_diagnosis_states() -> None:
