@@ -1,25 +1,46 @@
-// What /demo does in the browser: the address, the clipboard, the full screen, and the field for a case number.
+// What /demo does in the browser: starting the playback, the address, the clipboard, the full screen, and the field for a case number.
 import { createElement as h, useEffect, useRef, useState } from "react";
 
-const WRITE_EVERY_MS = 1000; // while playing; browsers limit how often the address may change
+const WRITE_AFTER_MS = 100; // browsers limit how often the address may change
 const PAGE = `${import.meta.env.BASE_URL}demo`;
 const COPIED_MS = 3000;
 
-export function Sharing({ ready, query, seconds, playing, presenting, onPresent }) {
+export function Playback({ cued, query, running, onPlay, onSkip }) {
+  // A tab in the background waits, so that it costs the server nothing and its viewer misses nothing.
+  useEffect(() => {
+    if (!cued) return undefined;
+    const start = () => {
+      if (matchMedia("(prefers-reduced-motion: reduce)").matches) onSkip();
+      else if (!document.hidden) onPlay();
+    };
+    start();
+    document.addEventListener("visibilitychange", start);
+    return () => document.removeEventListener("visibilitychange", start);
+  }, [cued, query]);
+
+  // The buttons that start a run are at the bottom. The page moves when one is pressed, not later when the run ends.
+  useEffect(() => {
+    if (!running) return;
+    window.scrollTo(0, 0);
+    document.getElementById("play")?.focus({ preventScroll: true });
+  }, [running]);
+
+  return null;
+}
+
+export function Sharing({ ready, query, seconds, presenting, onPresent }) {
   const [copied, setCopied] = useState(false);
-  const written = useRef(0);
   const at = seconds === null ? "" : `&at=${Math.ceil(seconds)}`;
   const path = `${PAGE}?${query}${at}${presenting ? "&present=1" : ""}`;
 
   useEffect(() => {
     if (!ready || !query) return undefined;
     const write = () => {
-      written.current = performance.now();
       if (location.pathname.replace(/\/$/, "") === PAGE) history.replaceState(history.state, "", path);
     };
-    const timer = setTimeout(write, playing ? written.current + WRITE_EVERY_MS - performance.now() : 100);
+    const timer = setTimeout(write, WRITE_AFTER_MS);
     return () => clearTimeout(timer);
-  }, [ready, path, playing]);
+  }, [ready, path]);
 
   const present = (wanted) => {
     onPresent(wanted);

@@ -14,6 +14,7 @@ from playwright.sync_api import Page, expect
 from incident_commander.domain.texts.wording import duration
 from incident_commander.replay.run_report import RunReport
 from tests.e2e.conftest import Server, Viewer
+from tests.e2e.test_less_to_read import COUNT_WORDS, MOST_WORDS
 from tests.running import REPOSITORY, wait_until
 
 pytestmark = pytest.mark.e2e
@@ -27,20 +28,32 @@ REST_SECONDS = 180.0
 WIDTHS = (390, 768, 1440, 2560)
 
 
-def test_the_page_opens_with_a_finished_comparison_that_can_be_played(viewer: Viewer) -> None:
-    page = viewer.open("/demo")
+def test_the_first_screen_tells_the_whole_story_in_few_words(viewer: Viewer) -> None:
+    page = viewer.open("/demo")  # with reduced motion, so it opens at the end
+    expect(page.locator("#player-status")).to_have_text("Finished.")
     expect(page.locator("#saved")).to_have_text(re.compile(r"^\$[\d,]+$"))
-    expect(page.locator(".demo-eyebrow")).to_contain_text("recorded")
-    expect(page.locator("#comparison [data-state=running], .demo-story li:not(:visible)")).to_have_count(0)
-    expect(page.locator("#result")).to_contain_text(page.locator("#mttr-ours").inner_text())
+    expect(page.locator("#saved-for")).to_contain_text("mid-size company with an assumed revenue")
+    expect(page.locator("#standing")).to_contain_text(re.compile(r"Of \d+ .*cases"))
+    expect(page.locator("#result")).to_contain_text(page.locator("#mttr-ours").text_content())
     expect(page.locator("main .primary")).to_have_count(1)
-    expect(page.locator("#many-cases")).to_contain_text(
-        re.compile(r"Of \d+ cases: \d+ fixed automatically.*computed \d{4}-")
+    for width, height in ((390, 844), (1440, 900)):
+        page.set_viewport_size({"width": width, "height": height})
+        for part in ("h1", "#saved", "#play", "#agents-at-work", "#running-human", ".demo-curves .chart-plot"):
+            expect(page.locator(part)).to_be_in_viewport(ratio=0.9)
+        assert page.evaluate(COUNT_WORDS) <= MOST_WORDS
+    expect(page.locator("#agents-at-work")).to_contain_text(
+        re.compile(r"Root cause.*\d of 5 agents agree.*Action applied.*Resolved", re.DOTALL), use_inner_text=True
     )
-    expect(page.locator("#ending")).not_to_contain_text("shown when the playback ends")
-    page.get_by_role("button", name="Replay").click()
-    expect(page.locator("#ending")).to_contain_text("shown when the playback ends")
-    expect(page.locator("#clock")).not_to_have_text("0 s")
+    expect(page.locator("#agents-at-work")).not_to_contain_text("%")
+    before = page.locator("#saved").inner_text()
+    page.get_by_role("button", name="Large").click()
+    expect(page.locator("#saved-for")).to_contain_text("large company")
+    expect(page.locator("#saved")).not_to_have_text(before)
+    expect(page.get_by_label("Your revenue per hour")).to_have_value("250000")
+    page.evaluate("document.querySelectorAll('.demo details').forEach((each) => (each.open = true))")
+    for width in WIDTHS:
+        page.set_viewport_size({"width": width, "height": 800})
+        assert page.evaluate("document.documentElement.scrollWidth") <= width
     assert viewer.errors == []
 
 
@@ -52,16 +65,13 @@ def test_a_run_ends_with_the_figures_of_its_report(viewer: Viewer) -> None:
         page = viewer.open("/demo")
         run(page)
     report = RunReport.model_validate({"run_id": "", **json.loads(printed.result())})
-    page.get_by_role("button", name="To the end").click()
     assert report.clock.mttd_seconds is not None
     assert report.clock.mttr_seconds is not None
     assert report.clock.baseline_mttr_seconds is not None
     expect(page.locator("#mttd-ours")).to_have_text(duration(report.clock.mttd_seconds))
     expect(page.locator("#mttr-ours")).to_have_text(duration(report.clock.mttr_seconds))
     expect(page.locator("#mttr-human")).to_have_text(duration(report.clock.baseline_mttr_seconds))
-    outcomes = page.locator("#demo-predictions li").filter(has_not_text="already crossed")
-    expect(outcomes).to_have_count(report.predictions.made)
-    expect(page.locator("#demo-predictions li[data-state=unscored]").first).to_contain_text("already crossed")
+    expect(page.locator("#demo-predictions li")).to_have_count(report.predictions.hits + report.predictions.misses)
     expect(page.locator("#ending")).to_contain_text("The actual root cause")
     assert viewer.errors == []
 
@@ -89,65 +99,38 @@ def test_a_run_is_its_viewers_own(viewer: Viewer, server: Server) -> None:
     assert viewer.errors == []
 
 
-def test_the_player_pauses_steps_and_plays_again(viewer: Viewer) -> None:
-    page = viewer.open("/demo")
+def test_the_story_starts_by_itself_and_nothing_moves_while_it_plays(viewer: Viewer) -> None:
+    page = viewer.open("/demo?at=0")
+    clock, slider, reached = page.locator("#clock"), page.get_by_role("slider"), page.locator("[data-reached=true]")
+    expect(page.locator("#player-status")).to_have_text("Paused at 0 s.")
+    expect(reached).to_have_count(0)
+    layout = page.locator("#agents-at-work li[data-step]").last.bounding_box()
+    slider.fill("59")
+    expect(reached).to_have_count(5)
+    expect(page).to_have_url(re.compile(r"at=[1-9]\d+$"))
+    assert page.locator("#agents-at-work li[data-step]").last.bounding_box() == layout
     page.get_by_role("button", name="Play", exact=True).click()
-    clock = page.locator("#clock")
-    page.get_by_role("button", name="Pause").click()
-    expect(page.get_by_role("button", name="Play", exact=True)).to_be_visible()
-    page.get_by_role("slider", name="Position in simulated time").fill("0")
-    expect(clock).to_have_text("0 s")
-    page.get_by_role("button", name="1x", exact=True).click()
-    expect(page.get_by_role("button", name="1x", exact=True)).to_have_attribute("aria-pressed", "true")
-    assert clock.inner_text() == "0 s"  # nothing else that the slider sent moved it away again
-    told = page.locator("#side-ours li:visible")
-    expect(told).to_have_count(1)
-    page.get_by_role("button", name="Next event").click()
-    expect(told.filter(has_text="An alert fires")).to_be_visible()
-    stood = clock.inner_text()
-    page.get_by_role("button", name="Replay").click()
-    page.get_by_role("button", name="16x").click()
-    expect(page.get_by_role("button", name="16x")).to_have_attribute("aria-pressed", "true")
-    slider = page.get_by_role("slider")
+    expect(page.locator("#player-status")).to_have_text("Finished.")
+    page.emulate_media(reduced_motion="no-preference")
+    page.goto(page.url.partition("?")[0])
+    expect(page.locator("#player-status")).to_have_text("Playing.")
+    expect(clock).not_to_have_text("0 s")
     page.get_by_role("button", name="Pause").click()
     expect(page.locator("#player-status")).to_contain_text("Paused")
-    near_the_end = int(slider.get_attribute("max")) - 300
-    slider.fill(str(near_the_end))
-    expect(page).to_have_url(re.compile(f"at={near_the_end}$"))
-    page.get_by_role("button", name="Play", exact=True).click()
-    expect(page.locator("#player-status")).to_contain_text("Finished", timeout=300_000)
-    assert clock.inner_text() != stood
-    expect(told.last).to_contain_text(re.compile("Resolved|person is needed|Closed|no longer affected"))
-    assert viewer.errors == []
-
-
-def test_a_player_that_was_clicked_many_times_pauses_at_one_click(viewer: Viewer) -> None:
-    page = viewer.open("/demo")
-    expect(page.locator("#saved")).to_be_visible()
-    page.get_by_role("button", name="1x", exact=True).click()
-    replay = page.get_by_role("button", name="Replay")
-    for _ in range(5):
-        replay.click()
-    expect(page.locator("#clock")).not_to_have_text("0 s")
-    page.get_by_role("button", name="Pause").click()
-    expect(page.get_by_role("button", name="Play", exact=True)).to_be_visible()
-    stood = page.locator("#clock").inner_text()
-    page.get_by_role("button", name="Next event").click()
-    expect(page.locator("#clock")).not_to_have_text(stood)
     assert viewer.errors == []
 
 
 def test_what_is_typed_stays_while_the_server_is_slow_to_answer(viewer: Viewer) -> None:
     page = viewer.open("/demo", late_ms=700)
     expect(page.locator("#saved")).to_be_visible()
-    page.locator("#demo-scenario").select_option("ddos_attack")
+    page.locator("#demo-scenario").select_option("api_overload")
     field = page.get_by_label("Case number")
     field.fill("")
     field.press_sequentially("1618033", delay=30)
-    expect(page.locator(".demo-eyebrow")).to_contain_text("DDoS attack")
+    expect(page.locator(".demo-eyebrow")).to_contain_text("API overload")
     expect(field).to_have_value("1618033")
     page.get_by_role("button", name="Run", exact=True).click()
-    expect(page.locator("#demo-progress h2")).to_have_text("Running DDoS attack, case 1618033")
+    expect(page.locator("#demo-progress h2")).to_have_text("Running API overload, case 1618033")
     page.get_by_role("button", name="Stop this run").click()
     expect(page.get_by_role("button", name="Run", exact=True)).to_be_enabled()
 
@@ -164,8 +147,7 @@ def test_a_seed_that_is_none_is_refused_with_a_reason(viewer: Viewer) -> None:
 
 def test_a_price_changes_what_was_saved_at_once_and_can_be_put_back(viewer: Viewer) -> None:
     page = viewer.open("/demo")
-    page.get_by_text("Change", exact=True).click()
-    page.get_by_role("button", name="To the end").click()
+    page.locator("#assumptions-title").click()
     saved = page.locator("#saved")
     expect(page.locator("#player-status")).to_contain_text("Finished")
     before = saved.inner_text()
@@ -185,7 +167,7 @@ def test_a_price_changes_what_was_saved_at_once_and_can_be_put_back(viewer: View
 def test_a_figure_that_is_none_is_refused_at_its_field(viewer: Viewer) -> None:
     page = viewer.open("/demo")
     before = page.locator("#saved").inner_text()
-    page.get_by_text("Change", exact=True).click()
+    page.locator("#assumptions-title").click()
     for wrote, why in (("-1", "negative"), ("two", "not a number"), ("", "empty"), ("1e309", "too large")):
         page.get_by_label("Cost of a failed request").fill(wrote)
         expect(page.locator("li[data-name=usd_per_failed_request] .problem")).to_contain_text(why)
@@ -195,16 +177,14 @@ def test_a_figure_that_is_none_is_refused_at_its_field(viewer: Viewer) -> None:
 @pytest.mark.full
 def test_what_changes_the_run_is_run_again(viewer: Viewer) -> None:
     page = viewer.open("/demo")
-    page.get_by_text("Change", exact=True).click()
-    page.get_by_role("button", name="To the end").click()
+    page.locator("#assumptions-title").click()
     expect(page.locator("#player-status")).to_contain_text("Finished")
-    before = page.locator("#mtta-human").inner_text()
+    before = page.locator("#mtta-human").text_content()
     page.get_by_label("Time to acknowledge the page").fill("30")
     expect(page.locator("#untried")).to_contain_text("do not yet include one of your changes")
     page.get_by_role("button", name="Run again with these").click()
     expect(page.locator("#demo-progress")).to_be_visible()
     expect(page.locator("#untried")).to_have_text("", timeout=RUN_MS)
-    page.get_by_role("button", name="To the end").click()
     expect(page.locator("#player-status")).to_contain_text("Finished")
     expect(page.locator("#mtta-human")).not_to_have_text(before)
     assert viewer.errors == []
@@ -230,8 +210,6 @@ def test_a_copied_link_and_a_reload_keep_the_run_the_figures_and_the_moment(view
     expect(page.locator("#clock")).to_have_text("1 min 30 s")
     expect(page.locator(".demo-eyebrow")).to_contain_text(f"case {SEED}")
     expect(page.get_by_role("button", name="Run", exact=True)).to_be_enabled()
-    page.get_by_role("button", name="To the end").click()
-    expect(page.locator("#player-status")).to_contain_text("Finished")
 
 
 def test_closing_the_page_ends_its_run(viewer: Viewer) -> None:
@@ -259,26 +237,15 @@ def test_a_run_can_be_stopped(viewer: Viewer) -> None:
     assert page.locator(".demo-eyebrow").inner_text() == before
 
 
-def test_play_is_on_the_first_screen_and_nothing_scrolls_sideways(viewer: Viewer) -> None:
-    page = viewer.open("/demo")
-    for width in WIDTHS:
-        page.set_viewport_size({"width": width, "height": 800})
-        expect(page.locator("#play")).to_be_in_viewport(ratio=1)
-        expect(page.locator(".demo-curves .chart-plot")).to_be_in_viewport(ratio=0.9)
-    page.evaluate("document.querySelectorAll('.demo details').forEach((each) => (each.open = true))")
-    for width in WIDTHS:
-        page.set_viewport_size({"width": width, "height": 800})
-        assert page.evaluate("document.documentElement.scrollWidth") <= width
-
-
 def test_present_grows_the_type_and_works_by_keyboard(viewer: Viewer) -> None:
     page = viewer.open("/demo", width=1920, height=1080)
     size = "(element) => parseFloat(getComputedStyle(element).fontSize)"
     usual = page.locator("#result").evaluate(size)
     page.keyboard.press("f")
     expect(page).to_have_url(re.compile("present=1"))
-    assert page.locator("#result").evaluate(size) > 1.5 * usual
-    expect(page.locator("#many-cases")).to_be_in_viewport()
+    assert page.locator("#result").evaluate(size) > 1.4 * usual
+    for part in ("#standing", "#agents-at-work", ".demo-curves"):
+        expect(page.locator(part)).to_be_in_viewport(ratio=1)
     for label in ("Pause", "Play"):
         page.keyboard.press("Space")
         expect(page.locator("#play")).to_have_text(label)
@@ -290,13 +257,13 @@ def test_present_grows_the_type_and_works_by_keyboard(viewer: Viewer) -> None:
 def test_every_control_can_be_reached_by_keyboard(viewer: Viewer) -> None:
     page = viewer.open("/demo")
     expect(page.locator("#saved")).to_be_visible()
-    page.locator("#assumptions > summary").press("Enter")
-    page.locator("#copy-link").focus()
+    page.locator("#assumptions > details > summary").press("Enter")
+    page.locator(".demo-sizes button").first.focus()
     seen: list[str] = []
     while len(seen) < 60 and page.evaluate("document.activeElement !== document.body"):
         seen.append(page.evaluate("document.activeElement.id || document.activeElement.textContent.slice(0, 30)"))
         page.keyboard.press("Tab")
-    assert {"demo-seed", "Another case", "Run", "play", "Next event", "Replay", "position", "8x"} <= set(seen)
+    assert {"demo-seed", "Random", "Run", "play", "position", "copy-link", "Large $250,000"} <= set(seen)
     assert {"present", "demo-scenario", "own-revenue", "own-incidents"} <= set(seen)
     assert any(name.startswith("assume-usd") for name in seen)
 

@@ -80,12 +80,48 @@ async def run(viewer: Viewer, seed: str = "7") -> None:
     await handler(viewer.demo, "run", {"seed": seed})
 
 
-async def test_the_page_opens_with_a_finished_recorded_run(viewer: Viewer) -> None:
+async def test_the_page_opens_with_the_result_and_a_recorded_run_that_is_ready_to_play(viewer: Viewer) -> None:
     assert (viewer.demo.view.origin, viewer.demo.view.seed, viewer.demo.seed) == ("recorded", "3", "3")
-    assert (viewer.player.position, viewer.demo.view.saved) == (1500.0, "$120")
-    assert (await opened("at=0"))[1].position == 0
-    assert viewer.player.frame.ended
-    assert viewer.player.frame.saved == "$120"
+    assert (viewer.demo.view.saved, viewer.player.position, viewer.player.cued) == ("$120", 0, True)
+    assert not viewer.player.playing
+
+
+@pytest.mark.parametrize(("query", "position"), [("at=0", 0), ("at=90", 90), ("present=1", 1500)])
+async def test_a_link_with_a_position_or_for_presenting_does_not_start_by_itself(
+    viewer: Viewer, query: str, position: float
+) -> None:
+    _, player = await opened(query)
+    assert (player.position, player.cued) == (position, False)
+
+
+async def test_a_reconnect_continues_playback_but_does_not_repeat_it(viewer: Viewer) -> None:
+    demo, player = await opened(viewer.demo.query)
+    await handler(player, "seek", 30)
+    position, player.playing, player.cued = player.position, True, False
+    await handler(demo, "enter")
+    assert (player.position, player.cued) == (position, True)
+    await handler(player, "to_the_end")
+    await handler(demo, "enter")
+    assert (player.frame.ended, player.cued) == (True, False)
+
+
+async def test_the_saving_says_which_company_it_is_for(viewer: Viewer) -> None:
+    demo = viewer.demo
+    for call, saved, description, sizes in (
+        (("assume", "usd_per_failed_request", "0.04"), "$240", "at the prices that you entered", []),
+        (("choose_size", "Large"), "$4,166", "a large company with an assumed revenue of about $250,000", ["Large"]),
+        (("choose_size", {"no": "size"}), "$4,166", "a large company", ["Large"]),
+        (("assume", "revenue", "36000"), "$600", "for your revenue of $36,000 an hour", []),
+        (
+            ("choose_size", "Mid-size"),
+            "$120",
+            "a mid-size company with an assumed revenue of about $7,200",
+            ["Mid-size"],
+        ),
+    ):
+        await handler(demo, *call)
+        assert (demo.view.saved, [size.name for size in demo.company.sizes if size.chosen]) == (saved, sizes)
+        assert description in demo.company.description
 
 
 async def opened(query: str) -> tuple[DemoState, PlayerState]:
@@ -175,7 +211,7 @@ async def test_a_run_is_shown_from_its_beginning(viewer: Viewer) -> None:
     await run(viewer)
     assert viewer.runs.asked == [("database_cascade", 7, {})]
     assert (viewer.demo.view.origin, viewer.demo.view.seed, viewer.demo.running) == ("run", "7", False)
-    assert (viewer.player.position, viewer.player.frame.ended) == (0.0, False)
+    assert (viewer.player.position, viewer.player.cued) == (0.0, True)
 
 
 async def test_its_progress_is_told_in_words(viewer: Viewer) -> None:
@@ -294,8 +330,7 @@ async def test_an_assumption_that_is_none_is_passed_over(viewer: Viewer, name: o
 
 async def test_the_player_plays_from_the_beginning_to_the_end(viewer: Viewer) -> None:
     await run(viewer)
-    await handler(viewer.player, "choose_speed", 16)
-    viewer.player.position = viewer.player._played.seconds - 1 if viewer.player._played else 0.0
+    await handler(viewer.player, "seek", 59.9)
     await handler(viewer.player, "play")
     assert viewer.player.frame.ended
     assert (viewer.player.at, viewer.player.playing) == (1.0, False)
@@ -303,7 +338,6 @@ async def test_the_player_plays_from_the_beginning_to_the_end(viewer: Viewer) ->
 
 async def test_a_second_click_takes_over_from_the_first_so_that_only_one_plays(viewer: Viewer) -> None:
     await run(viewer)
-    await handler(viewer.player, "choose_speed", 1)
     first = asyncio.create_task(handler(viewer.player, "play"))
     await asyncio.sleep(0)
     second = asyncio.create_task(handler(viewer.player, "play"))
@@ -329,21 +363,12 @@ async def test_a_viewer_who_has_left_stops_their_player(viewer: Viewer) -> None:
     assert viewer.player.playing is False
 
 
-async def test_a_step_goes_to_what_happens_next_and_stays(viewer: Viewer) -> None:
-    await run(viewer)
-    await handler(viewer.player, "step")
-    assert (viewer.player.position, viewer.player.frame.clock) == (65.0, "1 min 5 s")
-    await handler(viewer.player, "to_the_end")
-    await handler(viewer.player, "step")
-    assert viewer.player.at == 1.0
-
-
-@pytest.mark.parametrize(("wanted", "position"), [(30, 30.0), ("45", 45.0), (-5, 0.0), (1e9, 1500.0)])
+@pytest.mark.parametrize(("wanted", "position"), [(30, 30.0), ("45", 45.0), (-5, 0.0), (1e9, 60.0)])
 async def test_the_position_goes_where_one_wants_within_the_run(
     viewer: Viewer, wanted: object, position: float
 ) -> None:
     await handler(viewer.player, "seek", wanted)
-    assert viewer.player.position == position
+    assert viewer.player.playback_seconds == pytest.approx(position)
 
 
 @pytest.mark.parametrize("nonsense", ["soon", None, float("nan"), float("inf"), [1], {}])
@@ -353,15 +378,9 @@ async def test_a_position_that_is_none_is_passed_over(viewer: Viewer, nonsense: 
     assert viewer.player.at == 1.0
 
 
-@pytest.mark.parametrize("speed", [3, 0, -1, 1000, "fast", None, [8]])
-async def test_a_speed_that_is_none_is_passed_over(viewer: Viewer, speed: object) -> None:
-    await handler(viewer.player, "choose_speed", speed)
-    assert viewer.player.speed == 8
-
-
 async def test_with_nothing_to_play_the_player_does_nothing(viewer: Viewer) -> None:
     await handler(viewer.demo, "choose", "memory_leak")
-    for name in ("play", "step", "pause", "to_the_end"):
+    for name in ("play", "pause", "to_the_end"):
         await handler(viewer.player, name)
     assert (viewer.player.position, viewer.player.playing) == (0.0, False)
 

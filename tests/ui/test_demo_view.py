@@ -1,11 +1,12 @@
 """What /demo shows of a run: the report's figures, plain sentences, an honest end."""
 
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
 
 from incident_commander.domain.texts import wording as text
-from incident_commander.replay.case_results import CaseResult, CaseResults
+from incident_commander.replay.case_results import CaseResult, CaseResults, figures_of
 from incident_commander.replay.recording import Recording
 from incident_commander.ui.demo.assumptions import (
     NotTaken,
@@ -17,7 +18,7 @@ from incident_commander.ui.demo.assumptions import (
     written,
 )
 from incident_commander.ui.demo.frames import Played
-from incident_commander.ui.demo.many_cases import many_cases
+from incident_commander.ui.demo.many_cases import many_cases, standing
 from incident_commander.ui.demo.narration import clock_text, human_side, our_side, predictions
 from incident_commander.ui.demo.view import demo_view, label
 from tests.ui.recorded import FIGURES, FILES, courses, kept, recording
@@ -56,8 +57,11 @@ def test_every_recording_that_comes_with_the_product_can_be_shown(file: Path) ->
     assert view.ending.really
     assert view.result
     assert len(view.ours) > 3
-    uncounted = [line.state for line in view.predictions if "already crossed" in line.outcome]
-    assert uncounted == ["unscored"] * sum(each.earliest is None for each in of.shown_record.predictions)
+    checked = [outcome for outcome in of.shown_record.counted_outcomes if outcome != "unscored"]
+    assert sorted(line.state for line in view.predictions) == sorted(checked)
+    for step in view.steps:  # from its first event on, a step shows exactly one update
+        assert [each.until for each in step.updates[:-1]] == [each.at for each in step.updates[1:]]
+        assert step.at == step.updates[0].at <= view.seconds < step.updates[-1].until
     assert [line.state for line in view.predictions].count("hit") <= of.report.predictions.hits
 
 
@@ -88,13 +92,63 @@ def test_another_price_costs_the_same_run_anew() -> None:
     assert shown.frame(shown.seconds).saved == "$240"
 
 
-def test_the_next_moment_is_when_something_happens_on_either_side() -> None:
+def test_the_steps_show_the_cause_the_vote_and_the_fix_with_time_to_read_each() -> None:
     shown = played(recording())
-    moments = [0.0]
-    while moments[-1] < shown.seconds:
-        moments.append(shown.next_moment(moments[-1]))
-    assert {0.0, 65.0, 98.0, 365.0, 800.0, shown.seconds} <= set(moments)
-    assert moments == sorted(set(moments))
+    assert {step.name: step.updates[-1].text for step in shown.steps} == {
+        "Alert": "An alert fires: checkout-api fails 12% of its requests.",
+        "Diagnose": "Root cause confirmed: the connection pool of orders-db is exhausted.",
+        "Vote": "4 of 5 agents agree: Raise the connection pool of orders-db (size 80).",
+        "Fix": "Action applied: Raise the connection pool of orders-db (size 80).",
+        "Verify": "Resolved.",
+    }
+    assert sorted(vote.agrees for vote in shown.steps[2].updates[0].votes) == [False, True, True, True, True]
+    starts = [shown.pace.playback_seconds(step.at) for step in shown.steps]
+    assert min(later - earlier for earlier, later in pairwise(starts)) > 3
+    assert shown.pace.simulated_seconds(60) == shown.seconds
+
+
+def test_the_steps_of_a_run_that_was_handed_over_claim_no_fix() -> None:
+    shown = played(kept("database_cascade-1.json"))
+    fix, verify = shown.steps[3:]
+    assert (fix.updates[0].text, fix.tone) == ("Escalated to a responder.", "warn")
+    assert [each.text for each in verify.updates] == ["This step did not take place."]
+    assert shown.frame(shown.seconds).ours.status == "Handed over"
+
+
+def test_each_responder_has_a_status_that_follows_its_events() -> None:
+    frames = [played(recording()).frame(seconds) for seconds in (0, 70, 100, 400, 800, 900)]
+    assert [(frame.ours.status, frame.human.status) for frame in frames] == [
+        ("No alert", "No alert"),
+        ("Investigating", "Being paged"),
+        ("Fix applied", "Being paged"),
+        ("Recovered", "Investigating"),
+        ("Recovered", "Fix applied"),
+        ("Recovered", "Recovered"),
+    ]
+
+
+@pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
+def test_the_stored_figures_of_a_case_give_the_saving_that_the_page_shows(file: Path) -> None:
+    of = kept(file.name)
+    saved = figures_of(of.courses, of.answer).saved_usd(in_force(of.assumptions, {}))
+    assert saved == pytest.approx(played(of).saved_usd_at(1e9), abs=0.05)
+
+
+def test_a_case_is_ranked_among_the_other_stored_cases_at_the_same_prices(tmp_path: Path) -> None:
+    file, of = tmp_path / "results.json", recording()
+    assert standing(played(of), {}, file) == ""
+    others = {1: courses(ours=10), 2: courses(ours=50), 3: courses(ours=70), of.run.seed: of.courses}
+    cases = [
+        CaseResult(scenario=of.run.scenario, seed=seed, ending="fixed", figures=figures_of(each, of.answer))
+        for seed, each in others.items()
+    ]
+    file.write_text(CaseResults(computed_at=of.recorded_at, command="bench", cases=cases).model_dump_json())
+    assert standing(played(of), {}, file) == (
+        "Of 3 other simulated cases, 1 saved more and 1 recovered sooner. "
+        "The median saving is $30, and the median time to recover is 12 min 30 s."
+    )
+    at_revenue = standing(played(of, usd_per_failed_request=0.1), {"revenue": 36_000}, file)
+    assert "1 saved more and 1 recovered sooner. The median saving is $150," in at_revenue
 
 
 def test_both_sides_are_told_in_the_order_of_time() -> None:

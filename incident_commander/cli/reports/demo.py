@@ -9,7 +9,7 @@ import typer
 from ...domain.settings import read_settings
 from ...replay.recording import Recording, UnreadableRecording
 from ...sandbox import load_scenarios
-from ...ui.demo.address import Address, read_address
+from ...ui.demo.address import Address, default_scenario, read_address
 from ...ui.demo.slides import FRAMES_A_SECOND, Deck
 from ...views.recording.demo_runs import DemoRuns, RunFailed
 from ...views.recording.folder import RecordingsFolder
@@ -66,7 +66,7 @@ async def _recording(address: Address, scenarios: list[str]) -> Recording:
     """Return the run that /demo shows at this address."""
     folder = RecordingsFolder(read_settings().recordings_dir)
     cards = [card for card in await folder.playable() if card.scenario in scenarios]
-    scenario = address.scenario or (cards[0].scenario if cards else None) or scenarios[0]
+    scenario = address.scenario or default_scenario(scenarios, [card.scenario for card in cards])
     for card in cards:
         if card.scenario == scenario and address.case in (None, card.seed):
             return await folder.open(card.name)

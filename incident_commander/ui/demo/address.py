@@ -9,6 +9,8 @@ from ...sandbox.assumptions import may_be_chosen
 from .assumptions import OWN_FIGURES, parse_figure, written
 
 CASE_LIMIT = 2**32
+OPENING_SCENARIO = "ddos_attack"
+"""The scenario that the page opens with. Its cause and its fix need no technical knowledge to follow."""
 _MOST_PROBLEMS = 5
 _WHOLE_NUMBER = re.compile(r"[0-9]{1,10}")
 
@@ -19,7 +21,7 @@ class Address:
 
     Attributes:
         figures: The viewer's figures and assumptions, by name.
-        at_seconds: The playback position, or None for the end of the run.
+        at_seconds: The position at which playback is paused, or None to play the run.
         problems: One message for each parameter that was ignored.
     """
 
@@ -52,6 +54,12 @@ def read_address(parameters: Mapping[str, str], scenarios: Sequence[str]) -> Add
         address.case, address.at_seconds = None, None  # they belong to the unknown scenario
     del address.problems[_MOST_PROBLEMS:]
     return address
+
+
+def default_scenario(scenarios: Sequence[str], recorded: Sequence[str | None]) -> str:
+    """Return the scenario to show if the address names none. A scenario that has a recording is preferred."""
+    playable = (name for name in (OPENING_SCENARIO, *recorded) if name and name in recorded and name in scenarios)
+    return next(playable, scenarios[0])
 
 
 def parse_case(text: str) -> int | None:

@@ -4,14 +4,19 @@ import reflex as rx
 from reflex.event import EventSpec
 
 from ..components.badges import chip
-from ..components.panels import event_button, muted
+from ..components.panels import event_button, folded_panel, muted
 from .assumptions import INCIDENTS, REVENUE, AssumptionRow, OwnFigure
+from .sizes import SizeOption
 from .state import DemoState
 
 
 def own_figures() -> rx.Component:
-    """Render the fields for the viewer's revenue and number of incidents."""
+    """Render the sizes of company, and the fields for the viewer's own revenue and number of incidents."""
     return rx.el.div(
+        rx.el.fieldset(
+            rx.el.legend("Company size and assumed revenue per hour"),
+            rx.el.div(rx.foreach(DemoState.company.sizes, _size), class_name="demo-sizes"),
+        ),
         _own_field(REVENUE, "Your revenue per hour (USD)", "such as 50,000", DemoState.revenue),
         _own_field(INCIDENTS, "Your incidents per year", "such as 12", DemoState.incidents),
         class_name="demo-own",
@@ -20,14 +25,11 @@ def own_figures() -> rx.Component:
 
 def assumptions() -> rx.Component:
     """Render the assumptions form. Price changes apply immediately. Other changes apply to the next run."""
-    return rx.el.details(
-        rx.el.summary(
-            "The shop is simulated. Prices and the engineer's times are assumptions. ",
-            rx.el.span("Change", class_name="demo-change"),
-        ),
+    return folded_panel(
+        "Assumptions",
         muted(
             "Price changes apply immediately. If you change a time, run the simulation again. If you do not enter "
-            "the cost of failed and slow requests, it is calculated from your revenue."
+            "the cost of failed and slow requests, it is calculated from the revenue."
         ),
         rx.el.h3("Prices"),
         _fields("price"),
@@ -63,8 +65,19 @@ def assumptions() -> rx.Component:
             ),
             class_name="demo-controls",
         ),
-        id="assumptions",
-        class_name="panel",
+        name="assumptions",
+        note="Change the prices and the engineer's times.",
+    )
+
+
+def _size(size: SizeOption) -> rx.Component:
+    return rx.el.button(
+        rx.el.strong(size.name),
+        " ",
+        rx.el.span(size.revenue),
+        type="button",
+        aria_pressed=rx.cond(size.chosen, "true", "false"),
+        on_click=DemoState.choose_size(size.name),  # type: ignore[misc]
     )
 
 

@@ -7,7 +7,6 @@ from decimal import Decimal
 from typing import Literal
 
 from ...domain.base import Value
-from ...domain.practice import Courses
 from ...domain.texts import wording as text
 from ...replay.recording import AssumedFigure
 from ...sandbox.assumptions import MOST_SECONDS, load_assumptions, may_be_chosen
@@ -43,7 +42,9 @@ MOST_USD = 1_000_000.0
 REVENUE, INCIDENTS = "revenue", "incidents"
 OWN_FIGURES = {REVENUE: (1e9, "USD an hour"), INCIDENTS: (10_000.0, "a year")}
 """The figures about the viewer's own company, each with its limit and unit."""
-_FAILED, _SLOW = "usd_per_failed_request", "usd_per_slow_request"
+FAILED_PRICE, SLOW_PRICE = "usd_per_failed_request", "usd_per_slow_request"
+REQUEST_PRICES = (FAILED_PRICE, SLOW_PRICE)
+"""The prices that follow from a revenue."""
 _LONGEST = 32
 
 
@@ -104,20 +105,23 @@ def run_figures(chosen: Mapping[str, float]) -> dict[str, float]:
     return {name: value for name, value in chosen.items() if name not in OWN_FIGURES and not is_price(name)}
 
 
-def at_revenue(figures: Sequence[AssumedFigure], usd_an_hour: float, courses: Courses) -> tuple[AssumedFigure, ...]:
-    """Return the figures with request prices scaled so that one hour of total outage costs `usd_an_hour`.
+def at_revenue(
+    figures: Sequence[AssumedFigure], chosen: Mapping[str, float], requests_per_hour: float
+) -> tuple[AssumedFigure, ...]:
+    """Return the figures with request prices scaled so that one hour of total outage costs the chosen revenue.
 
-    The calculation uses the traffic at the start of the run. The price ratio of slow to failed requests is preserved.
+    The price ratio of slow to failed requests is preserved. If no revenue is chosen, the figures are unchanged.
     """
-    requests = max(1.0, courses.nobody.requests_per_second[0] * 3600)
+    if REVENUE not in chosen:
+        return tuple(figures)
     shipped = load_assumptions()
     share = shipped.usd_per_slow_request.value / shipped.usd_per_failed_request.value
-    failed = usd_an_hour / requests
+    failed = chosen[REVENUE] / requests_per_hour
     derived = {
         name: AssumedFigure(name=name, value=float(f"{value:.4g}"), source=source)
         for name, value, source in (
-            (_FAILED, failed, f"your revenue, divided by the shop's {requests:,.0f} requests an hour"),
-            (_SLOW, failed * share, f"{share:.0%} of your revenue for one request"),
+            (FAILED_PRICE, failed, f"the revenue, divided by the shop's {requests_per_hour:,.0f} requests an hour"),
+            (SLOW_PRICE, failed * share, f"{share:.0%} of the revenue for one request"),
         )
     }
     return tuple(derived.get(figure.name, figure) for figure in figures)

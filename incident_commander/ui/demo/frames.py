@@ -14,6 +14,8 @@ from ...domain.texts import wording as text
 from ...domain.times import TO_ACKNOWLEDGE, TO_DETECT, TO_HAND_OVER, TO_RECOVER, TO_RESOLVE
 from ...replay.recording import Recording
 from .narration import Sentence, clock_text, human_side, length_seconds, our_side, since, start_of_run
+from .pace import Pace
+from .steps import steps
 
 CourseName = Literal["ours", "human", "nobody"]
 
@@ -27,6 +29,7 @@ ROWS = {
 }
 """The display label of each field of `Side`."""
 _NO_ALERT = "No alert"
+_AFTER_ALERT: dict[CourseName, str] = {"ours": "Investigating", "human": "Being paged", "nobody": "Nobody acts"}
 
 
 class Cell(Value):
@@ -41,8 +44,12 @@ class Cell(Value):
 
 
 class Side(Value):
-    """The figures of one responder at one moment. `domain/times.py` defines the durations."""
+    """The figures of one responder at one moment. `domain/times.py` defines the durations.
 
+    `status` says in a few words what the responder is doing.
+    """
+
+    status: str = ""
     mttd: Cell = Cell()
     mtta: Cell = Cell()
     recovery: Cell = Cell()
@@ -89,6 +96,12 @@ class Played:
         self.interval_seconds = courses.interval_seconds
         self.ours: tuple[Sentence, ...] = our_side(recording)
         self.human: tuple[Sentence, ...] = human_side(recording)
+        self.steps = steps(recording)
+        self.pace = Pace(
+            self.seconds,
+            to_read=(update.at for step in self.steps for update in step.updates),
+            others=(sentence.at for sentence in self.human),
+        )
         self._courses: dict[CourseName, Course] = {
             "ours": courses.ours,
             "human": courses.human,
@@ -129,11 +142,6 @@ class Played:
             nobody=self._side("nobody", seconds),
         )
 
-    def next_moment(self, seconds: float) -> float:
-        """Return the time of the next event of either responder, or the end of the run if there are no more events."""
-        later = [sentence.at for sentence in (*self.ours, *self.human) if sentence.at > seconds]
-        return min([self.seconds, *later])
-
     def _reached(self, totals: tuple[float, ...], seconds: float) -> float:
         return reached(totals, self.interval_seconds, seconds + self._lead_seconds) if seconds > 0 else 0.0
 
@@ -141,6 +149,7 @@ class Played:
         counted: Literal["running", "reached"] = "reached" if now >= self.seconds else "running"
         failed = self._reached(self._failed[name], now)
         return Side(
+            status=self._status(name, now),
             mttd=self._detected(now),
             mtta=self._acknowledged(name, now),
             recovery=self._recovered(name, now),
@@ -148,6 +157,19 @@ class Played:
             usd=Cell(text=text.whole_usd(self.usd_at(name, now)), state=counted),
             failed=Cell(text=f"{failed:,.0f}", state=counted),
         )
+
+    def _status(self, name: CourseName, now: float) -> str:
+        course, alerted_at = self._courses[name], self.recording.courses.alerted_at
+        if alerted_at is None or now < since(self.start, alerted_at):
+            return _NO_ALERT
+        statuses = [(alerted_at, _AFTER_ALERT[name]), (course.acted_at, "Fix applied")]
+        if name == "human":
+            statuses.append((course.acknowledged_at, "Investigating"))
+        if course.handover is not None:
+            statuses += [(course.handover.called_at, "Handed over"), (course.handover.acted_at, "Fix applied")]
+        statuses.append((course.well_at, "Recovered"))
+        reached_by_now = {at: words for at, words in statuses if at is not None and since(self.start, at) <= now}
+        return reached_by_now[max(reached_by_now)]
 
     @property
     def _alerted(self) -> float | None:

@@ -1,14 +1,18 @@
 """Summarises the outcomes of all stored cases, so that viewers do not generalise from a single case."""
 
+import math
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from statistics import median
 
 from pydantic import ValidationError
 
 from ...domain.base import Value
 from ...domain.texts import wording as text
-from ...replay.case_results import RESULTS_FILE, CaseEnding, CaseResult, CaseResults
+from ...replay.case_results import RESULTS_FILE, CaseEnding, CaseFigures, CaseResult, CaseResults, figures_of
+from .assumptions import at_revenue, in_force, is_price, shipped_figures
+from .frames import Played
 from .view import label
 
 _WORDS: dict[CaseEnding, str] = {
@@ -48,9 +52,8 @@ class ManyCases(Value):
 
 def many_cases(path: Path = RESULTS_FILE) -> ManyCases:
     """Read the stored results and count the outcomes."""
-    try:
-        results = CaseResults.model_validate_json(path.read_bytes())
-    except (OSError, ValidationError):
+    results = _read(path)
+    if results is None:
         return ManyCases(
             summary=f"{path.name} cannot be read. To write it, run: incident-commander bench scenarios --save"
         )
@@ -62,6 +65,47 @@ def many_cases(path: Path = RESULTS_FILE) -> ManyCases:
         command=results.command,
         scenarios=tuple(_scenario(name, [case for case in results.cases if case.scenario == name]) for name in names),
     )
+
+
+def standing(played: Played, chosen: Mapping[str, float], path: Path = RESULTS_FILE) -> str:
+    """Say how a run compares with the other stored cases, at the viewer's revenue and prices.
+
+    The result is empty if the stored results cannot be read or have no figures.
+    """
+    results, recording = _read(path), played.recording
+    shown = (recording.run.scenario, recording.run.seed)
+    cases = results.cases if results else ()
+    others = [case.figures for case in cases if case.figures and (case.scenario, case.seed) != shown]
+    if not others:
+        return ""
+    defaults, saved = shipped_figures(), played.saved_usd_at(played.seconds)
+    savings = [
+        each.saved_usd(in_force(at_revenue(defaults, chosen, each.requests_per_hour), chosen)) for each in others
+    ]
+    saved_more = sum(round(each) > round(saved) for each in savings)
+    rank = f"Of {text.counted(len(others), 'other simulated case')}, {saved_more or 'none'} saved more"
+    medians = f"The median saving is {text.whole_usd(median(savings))}"
+    figures = figures_of(recording.courses, recording.answer)
+    times = [_recovery_seconds(each) for each in others if each.has_fault]
+    if figures.has_fault:
+        rank += f" and {sum(each < _recovery_seconds(figures) for each in times) or 'none'} recovered sooner"
+    if times and math.isfinite(median(times)):
+        medians += f", and the median time to recover is {text.duration(median(times))}"
+    has_own_times = any(each.shipped is not None and not is_price(each.name) for each in recording.assumptions)
+    caveat = "The other cases use the engineer's default times." if has_own_times else ""
+    return text.paragraph(f"{rank}.", f"{medians}.", caveat)
+
+
+def _recovery_seconds(case: CaseFigures) -> float:
+    """Return the time to recover from a fault. A case in which the shop did not recover counts as the slowest."""
+    return math.inf if case.recovery_seconds is None else case.recovery_seconds
+
+
+def _read(path: Path) -> CaseResults | None:
+    try:
+        return CaseResults.model_validate_json(path.read_bytes())
+    except (OSError, ValidationError):
+        return None
 
 
 def _scenario(name: str, cases: Sequence[CaseResult]) -> ScenarioCases:

@@ -11,22 +11,21 @@ from ...agents.event_text import EventText, Tone, event_text
 from ...agents.event_text.words import prediction_words
 from ...domain.alert import Alert
 from ...domain.base import Value
-from ...domain.event import EventKind
-from ...domain.findings import PredictionOutcome
+from ...domain.event import Event, EventKind
 from ...domain.practice import Courses
 from ...domain.record import IncidentRecord
 from ...domain.scores import Scores
 from ...domain.texts import wording as text
 from ...replay.recording import Recording
-from ...views.findings import ALREADY_TRUE
 
-_SHOWN: tuple[EventKind, ...] = (
-    "anomalies.detected", "diagnosis.made", "predictions.made", "round.opened", "quorum.reached",
+_FINDINGS: tuple[EventKind, ...] = ("anomalies.detected", "diagnosis.made", "round.opened", "quorum.reached")
+"""The kinds of event up to the vote that the timeline lists."""
+_DECISIONS: tuple[EventKind, ...] = (
     "approval.requested", "approval.answered",
     "action.received", "action.refused", "action.unknown", "rollback.received", "rollback.refused", "rollback.unknown",
     "incident.status_changed",
 )  # fmt: skip
-"""The kinds of event that the page lists individually."""
+"""The kinds of event after the vote that the timeline lists."""
 _NOT_SHOWN = ("open", "awaiting_approval")
 """The status changes that are hidden because an approval or a new voting round already explains them."""
 _BEGINS = EventText("The problem starts. No alert has fired yet.")
@@ -49,17 +48,12 @@ class Sentence(Value):
 
 
 class PredictionLine(Value):
-    """A prediction of what happens if nobody acts, and whether it came true.
-
-    `by_seconds` is the prediction's deadline, in seconds after the start.
-    """
+    """A prediction of what happens if nobody acts, and whether it came true. `by` is its deadline after the start."""
 
     text: str
     probability: str
     by: str
-    by_seconds: float
-    made_seconds: float
-    state: Literal["hit", "miss", "unscored"]
+    state: Literal["hit", "miss"]
     outcome: str
 
 
@@ -97,14 +91,12 @@ def handover_mttr_seconds(recording: Recording) -> float | None:
 def our_side(recording: Recording) -> tuple[Sentence, ...]:
     """Describe what Incident Commander detected, decided and did."""
     courses, record = recording.courses, recording.shown_record
-    well_at, start = courses.ours.well_at, start_of_run(recording)
+    start = start_of_run(recording)
     told = [(start, _BEGINS)]
     if record is None:
         told.append((_end(courses), EventText("No alert fired, so nothing was investigated")))
     else:
-        told += [*_alarm(record), *_checks(record), *_events(record), *_handover(courses)]
-        if well_at is not None and _after_alarm(courses, well_at):
-            told.append((well_at, _WELL))
+        told += [*first_alert(record), *checks(record), *_events(record), *after_handover(courses), *recovery(courses)]
     return _sentences(start, courses, told)
 
 
@@ -134,53 +126,45 @@ def human_side(recording: Recording) -> tuple[Sentence, ...]:
 
 
 def predictions(recording: Recording) -> tuple[PredictionLine, ...]:
-    """Return the predictions, in the order in which they are due."""
+    """Return the predictions that were checked against the run in which nobody acts, earliest deadline first.
+
+    A prediction of something that had already happened cannot be wrong, so it does not count as checked.
+    """
     record, start = recording.shown_record, start_of_run(recording)
-    made = record.latest("predictions.made") if record else None
-    if record is None or made is None:
+    scored = record.latest("predictions.scored") if record else None
+    if record is None or scored is None:
         return ()
-    scored = record.latest("predictions.scored")
-    scores = Scores.model_validate(scored.payload) if scored else Scores(outcomes=())
-    outcomes = {outcome.prediction: outcome for outcome in scores.outcomes}
+    scores = Scores.model_validate(scored.payload)
+    outcomes = {outcome.prediction: outcome.outcome for outcome in scores.outcomes}
     lines = []
-    for prediction in record.predictions:
-        outcome = None if prediction.was_already_true else outcomes.get(prediction.reference())
-        due = since(start, prediction.by)
+    for prediction in sorted(record.predictions, key=lambda each: each.by):
+        outcome = outcomes.get(prediction.reference(), "unscored")
+        if outcome == "unscored" or prediction.was_already_true:
+            continue
         lines.append(
             PredictionLine(
                 text=prediction_words(prediction),
                 probability=text.share(prediction.probability),
-                by=clock_text(due),
-                by_seconds=due,
-                made_seconds=since(start, made.occurred_at),
-                state=outcome.outcome if outcome else "unscored",
-                outcome=ALREADY_TRUE
-                if prediction.was_already_true
-                else _came_out(outcome, prediction.reference() in scores.happened),
+                by=clock_text(since(start, prediction.by)),
+                state=outcome,
+                outcome=_came_out(outcome, prediction.reference() in scores.happened),
             )
         )
-    return tuple(sorted(lines, key=lambda line: line.by_seconds))
+    return tuple(lines)
 
 
-def _after_alarm(courses: Courses, moment: datetime) -> bool:
-    """Return whether a moment is after the first alert. Return True if no alert fired.
-
-    If customers recovered before the alert, no response was needed.
-    """
-    return courses.alerted_at is None or moment > courses.alerted_at
+def recovery(courses: Courses) -> list[Told]:
+    """Describe the end of the customer impact with Incident Commander, if it ended after the first alert."""
+    well_at = courses.ours.well_at
+    return [(well_at, _WELL)] if well_at is not None and _after_alarm(courses, well_at) else []
 
 
-def _came_out(outcome: PredictionOutcome | None, happened_here: bool) -> str:
-    if outcome is None or outcome.outcome == "unscored":
-        return ""
-    if outcome.outcome == "miss":
-        return "This did not happen within the predicted time, even when nobody responded."
-    if happened_here:
-        return "This happened in both simulations, with and without the agents."
-    return "The response prevented this. It happened in the simulation in which nobody responded."
+def decisions(record: IncidentRecord) -> list[Event]:
+    """Return the approvals, the actions and the changes of status that the page shows."""
+    return [event for event in record.of_kind(*_DECISIONS) if event.payload.get("to") not in _NOT_SHOWN]
 
 
-def _handover(courses: Courses) -> list[Told]:
+def after_handover(courses: Courses) -> list[Told]:
     """Describe what the engineer did after Incident Commander paged them."""
     handover = courses.ours.handover
     if handover is None:
@@ -195,7 +179,7 @@ def _handover(courses: Courses) -> list[Told]:
     return told
 
 
-def _alarm(record: IncidentRecord) -> list[Told]:
+def first_alert(record: IncidentRecord) -> list[Told]:
     """Describe the first alert and the number of alerts that arrived with it."""
     grouped = record.of_kind("alert.grouped")
     if not grouped:
@@ -207,12 +191,7 @@ def _alarm(record: IncidentRecord) -> list[Told]:
     return [(at, EventText(f"An alert fires: {words}", more if others else "", "mark"))]
 
 
-def _events(record: IncidentRecord) -> list[Told]:
-    events = (event for event in record.of_kind(*_SHOWN) if event.payload.get("to") not in _NOT_SHOWN)
-    return [(event.occurred_at, event_text(event, record.all_plans)) for event in events]
-
-
-def _checks(record: IncidentRecord) -> list[Told]:
+def checks(record: IncidentRecord) -> list[Told]:
     """Describe how many checks passed and which ones failed."""
     outcomes = record.check_outcomes
     if not outcomes:
@@ -221,6 +200,32 @@ def _checks(record: IncidentRecord) -> list[Told]:
     title = f"{len(outcomes) - len(unmet)} of {text.counted(len(outcomes), 'check')} passed"
     last = max(outcome.judged_at for outcome in outcomes)
     return [(last, EventText(title, "; ".join(unmet), "warn" if unmet else "good"))]
+
+
+def as_sentence(words: str) -> str:
+    """Capitalise the text and add a full stop. Empty text stays empty."""
+    return words[:1].upper() + words[1:] + ("" if not words or words.endswith((".", "?", "!")) else ".")
+
+
+def _after_alarm(courses: Courses, moment: datetime) -> bool:
+    """Return whether a moment is after the first alert. Return True if no alert fired.
+
+    If customers recovered before the alert, no response was needed.
+    """
+    return courses.alerted_at is None or moment > courses.alerted_at
+
+
+def _came_out(outcome: Literal["hit", "miss"], happened_here: bool) -> str:
+    if outcome == "miss":
+        return "This did not happen within the predicted time, even when nobody responded."
+    if happened_here:
+        return "This happened in both simulations, with and without the agents."
+    return "The response prevented this. It happened in the simulation in which nobody responded."
+
+
+def _events(record: IncidentRecord) -> list[Told]:
+    events = sorted((*record.of_kind(*_FINDINGS), *decisions(record)), key=lambda event: event.sequence)
+    return [(event.occurred_at, event_text(event, record.all_plans)) for event in events]
 
 
 def _end(courses: Courses) -> datetime:
@@ -237,14 +242,9 @@ def _sentences(start: datetime, courses: Courses, told: list[Told]) -> tuple[Sen
         Sentence(
             at=seconds(moment),
             time=clock_text(seconds(moment)),
-            text=_as_sentence(words.title),
-            detail=_as_sentence(words.detail),
+            text=as_sentence(words.title),
+            detail=as_sentence(words.detail),
             tone=words.tone,
         )
         for moment, words in sorted(told, key=lambda each: seconds(each[0]))
     )
-
-
-def _as_sentence(words: str) -> str:
-    """Capitalise the text and add a full stop. Empty text stays empty."""
-    return words[:1].upper() + words[1:] + ("" if not words or words.endswith((".", "?", "!")) else ".")

@@ -1,18 +1,17 @@
-"""The results of a run: the amount saved, the comparison, the predictions and the true cause."""
+"""The results of a run: the amount saved, and the folded details such as the comparison and the true cause."""
 
 import reflex as rx
 
 from ...domain.times import MEANINGS
 from ..components.badges import chip, provenance
-from ..components.panels import empty, muted, panel, placeholder
+from ..components.panels import empty, folded_panel, muted, placeholder
 from .frames import ROWS, Cell
 from .many_cases import ScenarioCases
-from .narration import PredictionLine
+from .narration import PredictionLine, Sentence
 from .player import PlayerState
 from .state import DemoState
-from .view import COMMANDER, ENGINEER, NOBODY
+from .view import RESPONDERS
 
-_COLUMNS = {"ours": COMMANDER, "human": ENGINEER, "nobody": NOBODY}
 _NOTES = {label: meaning[:1].upper() + meaning[1:] for label, meaning in MEANINGS.items()}
 
 
@@ -25,21 +24,26 @@ def headline() -> rx.Component:
             ", case ",
             view.seed,
             provenance(rx.cond(view.origin == "recorded", "recorded", "simulated"), ""),
+            provenance("assumed", "prices and the engineer's times"),
             class_name="demo-eyebrow",
         ),
-        rx.el.p(view.description, class_name="muted demo-description"),
         rx.el.h2(
             rx.el.span(
                 view.saved, class_name="demo-figure", id="saved", data_gain=view.gain, data_long=view.long_figure
             ),
-            rx.el.span(view.compared, class_name="demo-figure-note"),
+            rx.el.span(
+                view.compared,
+                " ",
+                rx.el.span(DemoState.company.description, id="saved-for"),
+                class_name="demo-figure-note",
+            ),
         ),
         rx.el.p(view.result, class_name="demo-result", id="result"),
         rx.cond(view.yearly != "", rx.el.p(view.yearly, class_name="demo-result", id="yearly")),
         rx.el.p(
-            provenance("simulated", "shop"),
-            provenance("assumed", "prices and the engineer's times"),
-            class_name="demo-sources",
+            rx.cond(DemoState.standing != "", DemoState.standing, DemoState.many.summary),
+            class_name="muted demo-standing",
+            id="standing",
         ),
         class_name="demo-headline",
         aria_label="What was saved",
@@ -49,27 +53,21 @@ def headline() -> rx.Component:
 def many_cases() -> rx.Component:
     """Show how the stored cases ended, with a link to each."""
     many = DemoState.many
-    return rx.el.section(
-        rx.el.p(
-            rx.el.strong(many.summary),
-            rx.cond(many.scenarios, provenance("simulated", f"all scenarios, computed {many.date}")),
-            class_name="demo-sources",
-        ),
+    return folded_panel(
+        "Other cases",
         rx.cond(
             many.scenarios,
-            rx.el.details(
-                rx.el.summary("All ", many.count, " cases"),
+            rx.fragment(
                 rx.el.ul(rx.foreach(many.scenarios, _scenario_cases), class_name="demo-cases"),
                 rx.el.p(
-                    "These results use the default assumptions. To reproduce them, run ",
+                    f"These cases were simulated on {many.date} with the default assumptions. To reproduce them, run ",
                     rx.el.code(many.command),
                     class_name="demo-note",
                 ),
             ),
         ),
-        class_name="panel",
-        id="many-cases",
-        aria_label="Results over many cases",
+        name="many-cases",
+        note=many.summary,
     )
 
 
@@ -99,9 +97,10 @@ def comparison() -> rx.Component:
     """
     frame = PlayerState.frame
     sides = {"ours": frame.ours, "human": frame.human, "nobody": frame.nobody}
-    return rx.el.section(
+    return folded_panel(
+        "The three responses in figures",
         rx.el.table(
-            rx.el.thead(rx.el.tr(rx.el.td(), *(_head(name, course) for course, name in _COLUMNS.items()))),
+            rx.el.thead(rx.el.tr(rx.el.td(), *(_head(name, course) for course, name in RESPONDERS.items()))),
             rx.el.tbody(
                 *(
                     rx.el.tr(
@@ -117,9 +116,7 @@ def comparison() -> rx.Component:
             "assumed to resolve the incident as soon as the shop recovers.",
             class_name="demo-note",
         ),
-        class_name="demo-comparison",
-        id="comparison",
-        aria_label="The same incident, handled in three ways",
+        name="comparison",
     )
 
 
@@ -131,80 +128,84 @@ def _cell(cell: Cell, name: str) -> rx.Component:
     return rx.el.td(rx.el.span(cell.text, class_name="demo-value", data_state=cell.state, id=name))
 
 
+def timeline() -> rx.Component:
+    """Render all events side by side, for Incident Commander and for the engineer."""
+    return folded_panel(
+        "Timeline",
+        rx.el.div(
+            _side("With Incident Commander", "ours", DemoState.view.ours),
+            _side("With an engineer on call, at the assumed times", "human", DemoState.view.human),
+            class_name="demo-pair",
+        ),
+        rx.el.p("This case was ", DemoState.view.when, ".", class_name="demo-note"),
+        name="demo-timeline",
+    )
+
+
+def _side(title: str, course: str, sentences: tuple[Sentence, ...]) -> rx.Component:
+    return rx.el.div(
+        rx.el.h3(title), rx.el.ol(rx.foreach(sentences, _sentence), class_name="demo-story"), id=f"side-{course}"
+    )
+
+
+def _sentence(sentence: Sentence) -> rx.Component:
+    return rx.el.li(
+        rx.el.span(sentence.time, class_name="demo-time"),
+        rx.el.div(rx.el.p(sentence.text), rx.cond(sentence.detail != "", muted(sentence.detail))),
+        data_tone=sentence.tone,
+    )
+
+
 def ending() -> rx.Component:
-    """Render the true cause and whether the response was correct. Both appear only at the end of playback."""
+    """Render the true cause and whether the response was correct."""
     end = DemoState.view.ending
-    return panel(
+    return folded_panel(
         "The actual root cause",
-        rx.cond(
-            PlayerState.frame.ended,
-            rx.el.div(
-                rx.el.p(end.title, class_name="demo-verdict", data_tone=end.tone),
-                rx.el.p(end.really),
-                rx.el.p(end.named),
-                rx.el.p(end.did),
-                class_name="demo-ending",
-            ),
-            empty(
-                "The actual root cause is shown when the playback ends. The agents cannot see which fault was injected."
-            ),
+        rx.el.div(
+            rx.el.p(end.really),
+            rx.el.p(end.named),
+            rx.el.p(end.did),
+            muted("The agents cannot see which fault was injected."),
+            class_name="demo-ending",
         ),
         name="ending",
-        aside=provenance("simulated", ""),
+        note=end.title,
     )
 
 
 def predictions() -> rx.Component:
-    """Render the predictions with their probability and time, and whether they came true."""
-    return panel(
-        "What the agents predicted",
-        rx.cond(
-            DemoState.view.predictions,
-            rx.cond(
-                DemoState.view.predictions[0].made_seconds <= PlayerState.position,
-                rx.el.ul(rx.foreach(DemoState.view.predictions, _prediction), class_name="rows"),
-                empty("No prediction has been made yet."),
-            ),
-            empty("The agents made no prediction in this run."),
+    """Render the predictions that were checked, or nothing if there are none."""
+    checked = DemoState.view.predictions
+    return rx.cond(
+        checked,
+        folded_panel(
+            "What the agents predicted",
+            rx.el.ul(rx.foreach(checked, _prediction), class_name="rows"),
+            name="demo-predictions",
+            note="Checked against the simulation in which nobody responds",
         ),
-        name="demo-predictions",
-        aside=provenance("simulated", "checked against a simulation in which nobody responds"),
     )
 
 
 def _prediction(line: PredictionLine) -> rx.Component:
-    return rx.cond(
-        line.made_seconds <= PlayerState.position,
-        rx.el.li(
-            rx.el.div(
-                rx.cond(
-                    line.by_seconds <= PlayerState.position,
-                    chip(
-                        rx.match(line.state, ("hit", "Correct"), ("miss", "Wrong"), "Not checked"),
-                        line.state,
-                        "status",
-                    ),
-                    chip("Not due yet", "pending", "status"),
-                ),
-                rx.el.strong(line.text),
-                rx.el.span(line.probability, " likely within ", line.by, " of the start"),
-                class_name="row-line",
-            ),
-            rx.cond(
-                (line.by_seconds <= PlayerState.position) & (line.outcome != ""),
-                muted(line.outcome),
-            ),
-            data_state=line.state,
+    return rx.el.li(
+        rx.el.div(
+            chip(rx.cond(line.state == "hit", "Correct", "Wrong"), line.state, "status"),
+            rx.el.strong(line.text),
+            rx.el.span(line.probability, " likely within ", line.by, " of the start"),
+            class_name="row-line",
         ),
+        muted(line.outcome),
+        data_state=line.state,
     )
 
 
 def nothing() -> rx.Component:
     """Render the empty state: a placeholder while the page loads, and instructions for starting a run afterwards."""
-    loading = rx.el.div(placeholder(5), placeholder(8), class_name="panel demo-shown", id="demo-loading")
+    loading = rx.el.div(placeholder(5), class_name="panel", id="demo-loading")
     none = rx.el.section(
         rx.el.h2("This case has not been run yet"),
-        empty("Select Run. The comparison appears here after about 10 seconds."),
+        empty("Select Run below. The comparison appears here after about 10 seconds."),
         class_name="panel nothing",
         id="demo-nothing",
     )

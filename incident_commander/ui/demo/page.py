@@ -1,8 +1,9 @@
-"""Builds the /demo page: the form, the finished comparison with its player, and the details below."""
+"""Builds the /demo page: the result, the playback of the incident, and the folded details below."""
 
 import reflex as rx
 
 from ..components.chrome import page
+from ..components.panels import muted
 from . import assumed, choosing, outcome, playing
 from .player import PlayerState
 from .state import DemoState
@@ -11,31 +12,68 @@ from .state import DemoState
 def demo() -> rx.Component:
     """Render the page for executives."""
     shown = DemoState.view.origin != "none"
+    result = rx.el.div(outcome.headline(), assumed.own_figures(), class_name="panel demo-shown", id="outcome")
+    details = rx.fragment(outcome.comparison(), outcome.timeline(), outcome.ending(), outcome.predictions())
     return page(
         rx.el.div(
-            rx.el.header(rx.el.h1("What would the next outage cost?"), sharing(), class_name="demo-intro"),
-            rx.el.div(choosing.chooser(), assumed.own_figures(), class_name="demo-choice"),
-            choosing.progress(),
-            rx.cond(
-                shown,
-                rx.el.div(
-                    rx.el.div(outcome.headline(), class_name="panel demo-shown", id="outcome"),
-                    playing.plot(),
-                    playing.player(),
-                    rx.el.div(outcome.comparison(), class_name="panel demo-compared"),
-                    playing.both_sides(),
-                    class_name="demo-run",
+            rx.el.header(
+                rx.el.h1("Incident Commander finds the cause of an outage and fixes it"),
+                muted(
+                    "Watch its software agents handle a simulated outage at an online shop, and see what that saves."
                 ),
-                outcome.nothing(),
+                class_name="demo-intro",
             ),
-            rx.cond(shown, rx.el.div(outcome.ending(), outcome.predictions(), class_name="demo-pair demo-told")),
-            rx.cond(DemoState.scenario != "", rx.fragment(outcome.many_cases(), assumed.assumptions())),
+            choosing.problems(),
+            rx.cond(shown, result, outcome.nothing()),
+            rx.el.div(
+                rx.cond(shown, playing.player()),
+                rx.el.div(choosing.scenario(), sharing(), class_name="demo-tools"),
+                class_name="panel demo-bar",
+            ),
+            rx.el.div(
+                rx.cond(shown, rx.fragment(playing.agents(), playing.costs())),
+                choosing.progress(),
+                class_name="demo-stage",
+            ),
+            rx.cond(
+                DemoState.scenario != "",
+                rx.el.div(
+                    rx.cond(shown, details),
+                    outcome.many_cases(),
+                    assumed.assumptions(),
+                    choosing.another_case(),
+                    class_name="demo-details",
+                ),
+            ),
             class_name="demo",
             data_running=DemoState.running,
             data_present=DemoState.presenting,
         ),
+        Playback.create(
+            cued=rx.State.is_hydrated & PlayerState.cued,
+            query=DemoState.query,
+            running=DemoState.running,
+            on_play=PlayerState.play,
+            on_skip=PlayerState.to_the_end,
+        ),
         current="/demo",
     )
+
+
+class Playback(rx.Component):
+    """Starts a cued run once the page is visible. If the viewer prefers reduced motion, it skips to the end instead.
+
+    It also brings the progress of a new run into view. It renders nothing.
+    """
+
+    library = "$/public/demo.js"
+    tag = "Playback"
+
+    cued: rx.Var[bool]
+    query: rx.Var[str]
+    running: rx.Var[bool]
+    on_play: rx.EventHandler[rx.event.no_args_event_spec]  # type: ignore[type-arg, valid-type]
+    on_skip: rx.EventHandler[rx.event.no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 
 class Sharing(rx.Component):
@@ -43,8 +81,8 @@ class Sharing(rx.Component):
 
     Attributes:
         ready: Whether the server has read the URL. The URL is not overwritten before that.
-        seconds: The playback position. It is None at the end of the run, because a URL without a position opens at the
-            end.
+        seconds: The position at which playback is paused. It is None during playback and at its end, so that the link
+            plays the whole run.
     """
 
     library = "$/public/demo.js"
@@ -53,20 +91,17 @@ class Sharing(rx.Component):
     ready: rx.Var[bool]
     query: rx.Var[str]
     seconds: rx.Var[float | None]
-    playing: rx.Var[bool]
     presenting: rx.Var[bool]
     on_present: rx.EventHandler[rx.event.passthrough_event_spec(bool)]  # type: ignore[type-arg, valid-type]
 
 
 def sharing() -> rx.Component:
-    """Render the buttons next to the heading. They are implemented in the browser, in `assets/demo.js`."""
+    """Render the Copy link and Present buttons. They are implemented in the browser, in `assets/demo.js`."""
+    is_paused = ~(PlayerState.playing | PlayerState.cued | PlayerState.frame.ended)
     return Sharing.create(
         ready=rx.State.is_hydrated,
         query=DemoState.query,
-        seconds=rx.cond(
-            DemoState.running, DemoState.opens_at, rx.cond(PlayerState.frame.ended, None, PlayerState.position)
-        ),
-        playing=PlayerState.playing,
+        seconds=rx.cond(DemoState.running, DemoState.opens_at, rx.cond(is_paused, PlayerState.position, None)),
         presenting=DemoState.presenting,
         on_present=DemoState.present,
     )

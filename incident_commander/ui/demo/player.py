@@ -11,9 +11,6 @@ from .frames import Frame, Played
 
 FRAME_SECONDS = 0.25
 """The wall-clock time between two frames."""
-SIMULATED_SECONDS_A_SECOND = 60.0
-"""The number of simulated seconds that are played in one real second at speed 1."""
-SPEEDS = (1, 2, 4, 8, 16)
 
 
 class PlayerState(rx.State):
@@ -24,13 +21,15 @@ class PlayerState(rx.State):
     Attributes:
         position: The playback position, in simulated seconds since the start.
         at: The playback position as a fraction of the whole run, in [0, 1].
-        speed: Simulated minutes per second.
+        playback_seconds: The same position in seconds of playback, which the slider shows.
+        cued: Whether the run is ready to start by itself. The browser decides whether and when it does.
     """
 
     position: float = 0.0
     at: float = 0.0
     playing: bool = False
-    speed: int = 8
+    playback_seconds: float = 0.0
+    cued: bool = False
     frame: Frame = Frame()
     _played: Played | None = None
     _turn: int = 0
@@ -47,7 +46,7 @@ class PlayerState(rx.State):
             self._turn += 1
             turn = self._turn
             token, session = self.router.session.client_token, self.router.session.session_id
-            self.playing = True
+            self.playing, self.cued = True, False
             if self.position >= self._played.seconds:
                 move(self, 0.0)
         before = time.monotonic()
@@ -60,7 +59,7 @@ class PlayerState(rx.State):
                     self.playing = False
                     return
                 now = time.monotonic()
-                move(self, self.position + (now - before) * self.speed * SIMULATED_SECONDS_A_SECOND)
+                move(self, self._played.pace.simulated_seconds(self.playback_seconds + now - before))
                 before = now
                 if self.position >= self._played.seconds:
                     self.playing = False
@@ -68,53 +67,39 @@ class PlayerState(rx.State):
 
     @rx.event()
     def pause(self) -> None:
-        _stop(self)
-
-    @rx.event()
-    def step(self) -> None:
-        """Go to the next event and pause."""
-        _stop(self)
-        if self._played is not None:
-            move(self, self._played.next_moment(self.position))
+        stop(self)
 
     @rx.event()
     def to_the_end(self) -> None:
         """Go to the end and pause."""
-        _stop(self)
+        stop(self)
         if self._played is not None:
             move(self, self._played.seconds)
 
     @rx.event()
     def seek(self, seconds: float) -> None:
-        """Move to the given playback position. Invalid values are ignored."""
+        """Move to the given second of playback. Invalid values are ignored."""
         try:
             moment = float(seconds)
         except (TypeError, ValueError):
             return
-        if math.isfinite(moment):
-            move(self, moment)
-
-    @rx.event()
-    def choose_speed(self, speed: int) -> None:
-        """Set the playback speed. Values that are not in SPEEDS are ignored."""
-        if speed in SPEEDS:
-            self.speed = int(speed)
+        if math.isfinite(moment) and self._played is not None:
+            move(self, self._played.pace.simulated_seconds(moment))
 
 
-def load(player: PlayerState, played: Played | None, *, seconds: float | None = None) -> None:
-    """Load a run into the player.
-
-    Args:
-        seconds: The position at which to pause. If None, the player keeps its position and continues playing.
-    """
+def load(player: PlayerState, played: Played | None) -> None:
+    """Load a run into the player, and cue it at its beginning."""
+    stop(player)
     player._played = played
-    if played is None:
-        _stop(player)
-        player.position, player.at, player.frame = 0.0, 1.0, Frame()
-        return
-    if seconds is not None:
-        _stop(player)
-    move(player, player.position if seconds is None else seconds)
+    player.position, player.at, player.playback_seconds, player.frame = 0.0, 0.0, 0.0, Frame()
+    player.cued = played is not None
+    move(player, 0.0)
+
+
+def reprice(player: PlayerState, played: Played) -> None:
+    """Replace the run with the same run at other prices, without interrupting playback."""
+    player._played = played
+    move(player, player.position)
 
 
 def move(player: PlayerState, seconds: float) -> None:
@@ -124,9 +109,11 @@ def move(player: PlayerState, seconds: float) -> None:
         return
     player.position = min(max(0.0, seconds), played.seconds)
     player.at = round(player.position / played.seconds, 5) if played.seconds else 1.0
+    player.playback_seconds = played.pace.playback_seconds(player.position)
     player.frame = played.frame(player.position)
 
 
-def _stop(player: PlayerState) -> None:
+def stop(player: PlayerState) -> None:
+    """Pause playback. A cued run no longer starts by itself."""
     player._turn += 1
-    player.playing = False
+    player.playing, player.cued = False, False

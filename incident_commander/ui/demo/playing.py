@@ -1,53 +1,27 @@
-"""Renders the player on /demo, the cost chart, and each responder's events up to the playback position."""
+"""Renders the parts of /demo that change during playback: the player, the agents' steps and the running costs."""
 
 import reflex as rx
-from reflex.event import EventSpec
 
-from ..components.badges import provenance
 from ..components.charts import chart
 from ..components.icons import icon
-from ..components.panels import event_button, muted
-from .narration import Sentence
-from .player import SPEEDS, PlayerState
+from ..components.panels import muted
+from .frames import Side
+from .pace import PLAYBACK_SECONDS
+from .player import PlayerState
 from .state import DemoState
-
-
-def plot() -> rx.Component:
-    """Render the chart of cost over time, with controls to replay, skip ahead and change the speed."""
-    return rx.el.section(
-        chart(DemoState.view.chart, PlayerState.at),
-        rx.el.div(
-            event_button("Replay", on_click=[_seek(0), PlayerState.play]),
-            event_button("Next event", on_click=PlayerState.step),
-            event_button("To the end", on_click=PlayerState.to_the_end),
-            rx.el.div(
-                *(_speed(speed) for speed in SPEEDS),
-                role="group",
-                aria_label="Speed, in simulated minutes per second",
-                class_name="demo-speeds",
-            ),
-            class_name="demo-controls",
-        ),
-        rx.el.p(
-            "At 1x, a simulated minute takes one second. This case was ",
-            DemoState.view.when,
-            ".",
-            class_name="demo-note",
-        ),
-        class_name="panel demo-curves",
-        aria_label="Cost over time",
-    )
+from .steps import AgentVote, Step, StepUpdate
+from .view import RESPONDERS
 
 
 def player() -> rx.Component:
-    """Render the Play button and the position slider. On a small screen, the bar stays in view below the chart."""
+    """Render the Play button, the position slider and the simulated time."""
     frame = PlayerState.frame
     status = rx.cond(PlayerState.playing, "Playing.", rx.cond(frame.ended, "Finished.", f"Paused at {frame.clock}."))
     return rx.el.section(
         # One button for both, so that it keeps the keyboard focus.
         rx.el.button(
             rx.cond(PlayerState.playing, icon("pause"), icon("play")),
-            rx.cond(PlayerState.playing, "Pause", "Play"),
+            rx.cond(PlayerState.playing, "Pause", rx.cond(frame.ended, "Play (1 min)", "Play")),
             type="button",
             class_name="primary",
             id="play",
@@ -59,67 +33,88 @@ def player() -> rx.Component:
                 type="range",
                 id="position",
                 min=0,
-                max=DemoState.view.seconds,
-                step=15,
-                value=PlayerState.position,
+                max=PLAYBACK_SECONDS,
+                step=0.5,
+                value=PlayerState.playback_seconds,
                 on_change=PlayerState.seek,
                 aria_label="Position in simulated time",
                 custom_attrs={"aria-valuetext": frame.clock},
             ),
             debounce_timeout=100,
         ),
-        rx.el.output(
-            rx.el.strong(frame.clock, id="clock"), rx.el.span(" of ", DemoState.view.lasts), html_for="position"
-        ),
-        rx.el.span(status, role="status", id="player-status"),
+        rx.el.p(rx.el.strong(frame.clock, id="clock"), rx.el.span(" since the start"), class_name="demo-clock"),
+        rx.el.span(status, role="status", id="player-status", class_name="sr-only"),
         class_name="demo-player",
         id="player",
         aria_label="Playback",
     )
 
 
-def _seek(seconds: float) -> EventSpec:
-    return PlayerState.seek(seconds)  # type: ignore[misc]  # mypy cannot read the type of a handler with arguments
-
-
-def _speed(speed: int) -> rx.Component:
-    return rx.el.button(
-        f"{speed}x",
-        type="button",
-        aria_pressed=rx.cond(PlayerState.speed == speed, "true", "false"),
-        title=f"{speed} simulated minutes per second",
-        on_click=PlayerState.choose_speed(speed),  # type: ignore[misc]
-    )
-
-
-def both_sides() -> rx.Component:
-    """Render the events so far side by side, for Incident Commander and for the engineer."""
-    return rx.el.div(
-        _side("With Incident Commander", "ours", DemoState.view.ours, provenance("simulated", "")),
-        _side("With an engineer on call", "human", DemoState.view.human, provenance("assumed", "response times")),
-        class_name="demo-pair demo-sides",
-    )
-
-
-def _side(title: str, course: str, sentences: tuple[Sentence, ...], source: rx.Component) -> rx.Component:
+def agents() -> rx.Component:
+    """Render the steps of the response, each with its latest event."""
     return rx.el.section(
-        rx.el.header(
-            rx.el.h2(rx.el.span(class_name="chart-key", data_tone=course, aria_hidden="true"), title),
-            source,
-            class_name="panel-head",
-        ),
-        rx.el.ol(rx.foreach(sentences, _sentence), class_name="demo-story"),
-        class_name="panel",
-        id=f"side-{course}",
-        aria_label=title,
+        rx.el.h2("What the agents do"),
+        rx.el.ol(rx.foreach(DemoState.view.steps, _step), data_playing=PlayerState.playing),
+        class_name="panel demo-agents",
+        id="agents-at-work",
+        aria_label="What the agents do",
     )
 
 
-def _sentence(sentence: Sentence) -> rx.Component:
-    """Render an event. Future events are hidden but keep their space, so the layout does not shift."""
+def costs() -> rx.Component:
+    """Render each responder's cost so far. The three figures are also the legend of the chart below them."""
+    totals = (_total(course, name, getattr(PlayerState.frame, course)) for course, name in RESPONDERS.items())
+    return rx.el.section(
+        chart(DemoState.view.chart, PlayerState.at, legend=rx.el.ul(*totals, class_name="demo-totals")),
+        class_name="panel demo-curves",
+        aria_label="Cost over time",
+    )
+
+
+def _total(course: str, name: str, side: Side) -> rx.Component:
     return rx.el.li(
-        rx.el.span(sentence.time, class_name="demo-time"),
-        rx.el.div(rx.el.p(sentence.text), rx.cond(sentence.detail != "", muted(sentence.detail))),
-        data_tone=sentence.tone,
-        data_ahead=sentence.at > PlayerState.position,
+        rx.el.span(rx.el.span(class_name="chart-key", data_tone=course, aria_hidden="true"), name),
+        rx.el.strong(side.usd.text, id=f"running-{course}"),
+        rx.el.span(side.status, class_name="muted"),
+        data_tone=course,
+    )
+
+
+def _step(step: Step) -> rx.Component:
+    """Render a step. All of its texts lie on top of each other, so its height does not change during playback."""
+    reached = step.at <= PlayerState.position
+    return rx.el.li(
+        rx.el.span(
+            rx.match(step.tone, ("warn", "bad", rx.el.span("!")), ("quiet", icon("minus")), icon("check")),
+            class_name="demo-marker",
+            aria_hidden="true",
+        ),
+        rx.el.h3(step.name),
+        rx.el.div(
+            rx.el.p(step.purpose, class_name="muted", data_shown=~reached),
+            rx.foreach(step.updates, _update),
+            class_name="demo-updates",
+        ),
+        data_step=step.name,
+        data_reached=reached,
+        data_tone=step.tone,
+    )
+
+
+def _update(update: StepUpdate) -> rx.Component:
+    return rx.el.div(
+        rx.el.span(update.time, class_name="demo-time"),
+        rx.el.p(update.text),
+        rx.cond(update.detail != "", muted(update.detail)),
+        rx.cond(update.votes, rx.el.ul(rx.foreach(update.votes, _vote), class_name="demo-votes")),
+        data_shown=(update.at <= PlayerState.position) & (update.until > PlayerState.position),
+    )
+
+
+def _vote(vote: AgentVote) -> rx.Component:
+    return rx.el.li(
+        rx.cond(vote.agrees, icon("check"), icon("x")),
+        rx.el.span(vote.agent),
+        rx.el.span(rx.cond(vote.agrees, " agrees", " does not agree"), class_name="sr-only"),
+        data_agrees=vote.agrees,
     )

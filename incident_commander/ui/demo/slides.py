@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Mapping, Sequence
-from itertools import pairwise
 
 from ...domain.record import IncidentRecord
 from ...domain.texts import wording as text
@@ -11,10 +10,11 @@ from ...domain.texts.missing_data import missing_data
 from ...domain.texts.titles import capitalised_title, diagnosis_title
 from ...replay.recording import Recording
 from ...views.charts import HEIGHT, WIDTH
-from .assumptions import INCIDENTS, REVENUE, as_shipped, at_revenue, in_force, rows
+from .assumptions import INCIDENTS, as_shipped, at_revenue, in_force, rows
 from .frames import ROWS, Played
 from .many_cases import many_cases
 from .narration import Sentence
+from .pace import PLAYBACK_SECONDS
 from .view import COMMANDER, ENGINEER, NOBODY, demo_view
 
 Slide = dict[str, object]
@@ -37,9 +37,7 @@ class Deck:
     """
 
     def __init__(self, recording: Recording, figures: Mapping[str, float]) -> None:
-        self._assumed = as_shipped(recording.assumptions)
-        if REVENUE in figures:
-            self._assumed = at_revenue(self._assumed, figures[REVENUE], recording.courses)
+        self._assumed = at_revenue(as_shipped(recording.assumptions), figures, recording.courses.requests_per_hour)
         self._played = Played(recording, in_force(self._assumed, figures))
         self._view = demo_view(self._played, "recorded", figures.get(INCIDENTS))
 
@@ -84,17 +82,8 @@ class Deck:
         }
 
     def _paced(self, count: int) -> list[float]:
-        """Choose the moments of the run to show as frames.
-
-        Each gap between events gets the same number of frames, so that there is time to read every event.
-        """
-        played = self._played
-        events = sorted(
-            {0.0, played.seconds, *(min(each.at, played.seconds) for each in (*played.ours, *played.human))}
-        )
-        steps = list(pairwise(events))
-        places = (divmod(frame * len(steps), count) for frame in range(count))
-        return [steps[step][0] + (steps[step][1] - steps[step][0]) * part / count for step, part in places]
+        """Return the moments of the run to show as frames, at the pace of the page's player."""
+        return [self._played.pace.simulated_seconds(PLAYBACK_SECONDS * frame / count) for frame in range(count)]
 
     def _moment(self, seconds: float) -> Slide:
         played, frame = self._played, self._played.frame(seconds)

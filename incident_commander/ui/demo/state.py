@@ -2,10 +2,9 @@
 
 import logging
 import math
-from collections.abc import Sequence
 
 import reflex as rx
-from reflex.event import EventCallback, EventSpec
+from reflex.event import EventCallback
 
 from ...domain.base import Value
 from ...replay.recording import AssumedFigure, Recording, UnreadableRecording
@@ -15,7 +14,7 @@ from ..components.seed import SeedState, any_seed
 from ..following import Presence, ThrottledProgress
 from ..services import NotRunning, recordings
 from ..viewers import while_wanted
-from .address import Address, parse_case, read_address
+from .address import Address, default_scenario, parse_case, read_address
 from .assumptions import (
     INCIDENTS,
     OWN_FIGURES,
@@ -34,15 +33,14 @@ from .assumptions import (
 )
 from .assumptions import written as figure_text
 from .frames import Played
-from .many_cases import ManyCases, many_cases
-from .player import PlayerState, load, move
+from .many_cases import ManyCases, many_cases, standing
+from .player import PlayerState, load, move, reprice, stop
+from .sizes import SIZES, Company, company, with_size
 from .view import DemoView, Origin, demo_view, label
 
 log = logging.getLogger(__name__)
 
 PATH = "/demo"
-Shows = Sequence[EventSpec | EventCallback[()]]
-"""The events that scroll to a finished run and play it."""
 
 
 class ScenarioCard(Value):
@@ -63,7 +61,8 @@ class DemoState(SeedState, rx.State):
         written_anew: A counter that increases whenever the server fills the form fields. Each increase makes the
             browser show the new values.
         query: The query string of the displayed or pending run, with the viewer's figures (`figures_query`).
-        opens_at: The position at which the pending run opens, in simulated seconds. None means the end.
+        opens_at: The position at which the pending run opens, in simulated seconds. If None, it plays.
+        standing: How the displayed case compares with the stored cases, in sentences.
     """
 
     scenarios: list[ScenarioCard] = []
@@ -80,7 +79,9 @@ class DemoState(SeedState, rx.State):
     written_anew: int = 0
     revenue: OwnFigure = OwnFigure()
     incidents: OwnFigure = OwnFigure()
+    company: Company = Company()
     many: ManyCases = ManyCases()
+    standing: str = ""
     query: str = ""
     figures_query: str = ""
     address_problems: list[str] = []
@@ -109,7 +110,7 @@ class DemoState(SeedState, rx.State):
             self._turn += 1
             self.written_anew += 1
             self.running, self._chosen, self._problems = False, address.figures, {}
-            scenario = address.scenario or await self._first_recorded() or self.scenarios[0].name
+            scenario = address.scenario or await self._default_scenario()
             await self._show_recorded(scenario, address.case)
             if self.untried or (self._played is None and address.case is not None):
                 self._begin(scenario, int(self.seed) if address.case is None else address.case, address.at_seconds)
@@ -141,7 +142,7 @@ class DemoState(SeedState, rx.State):
         await self._follow(scenario, seed, seconds)
 
     @rx.event(background=True)
-    async def run(self, form: dict[str, str]) -> Shows | None:
+    async def run(self, form: dict[str, str]) -> None:
         """Run the chosen scenario and play it. If the viewer has another run in progress, that run is stopped.
 
         Only the seed is read from the form, because the form's scenario may be out of date until `choose` has finished.
@@ -155,18 +156,19 @@ class DemoState(SeedState, rx.State):
                 seed = parse_case(written)
             except ValueError as error:
                 self.seed_problem = str(error)
-                return None
+                return
             self.seed_problem, self.address_problems = "", []
         if seed is None:
             seed = any_seed()
-        return await self._follow(scenario, seed)
+        await self._follow(scenario, seed)
 
     @rx.event(background=True)
-    async def run_again(self) -> Shows | None:
+    async def run_again(self) -> None:
         """Run the displayed case again, using this viewer's assumptions."""
         async with self:
             shown = self._played.recording.run if self._played else None
-        return await self._follow(shown.scenario, shown.seed) if shown else None
+        if shown is not None:
+            await self._follow(shown.scenario, shown.seed)
 
     @rx.event()
     def cancel(self) -> None:
@@ -200,6 +202,17 @@ class DemoState(SeedState, rx.State):
         self._update_assumptions()
 
     @rx.event()
+    async def choose_size(self, size: str) -> None:
+        """Show the costs for one of the sizes of company. An unknown size is ignored."""
+        if size not in list(SIZES):
+            return
+        self._chosen = with_size(self._chosen, size)
+        self._problems = {name: why for name, why in self._problems.items() if name != REVENUE}
+        self.written_anew += 1
+        await self._recompute_cost()
+        self._update_assumptions()
+
+    @rx.event()
     async def assume_as_shipped(self) -> None:
         """Reset all assumptions to the defaults in the bundled assumptions file."""
         self._chosen, self._problems = {}, {}
@@ -207,13 +220,12 @@ class DemoState(SeedState, rx.State):
         await self._recompute_cost()
         self._update_assumptions()
 
-    async def _first_recorded(self) -> str:
-        """Return the first scenario that has a recording. Return an empty string if there are no recordings."""
+    async def _default_scenario(self) -> str:
         try:
-            kept = [card.scenario for card in await recordings().folder.playable()]
+            recorded = [card.scenario for card in await recordings().folder.playable()]
         except NotRunning:
-            return ""
-        return next((name for name in kept if name in [each.name for each in self.scenarios]), "")
+            recorded = []
+        return default_scenario([each.name for each in self.scenarios], recorded)
 
     async def _show_recorded(self, scenario: str, case: int | None = None) -> None:
         """Show a recorded case of a scenario, by default the first case. Show nothing if there is no such recording."""
@@ -233,35 +245,46 @@ class DemoState(SeedState, rx.State):
         await self._show(recording, "recorded")
 
     async def _show(self, recording: Recording | None, origin: Origin) -> None:
-        """Show a run, paused at its end."""
+        """Show a run, cued at its beginning."""
         if recording is None:
             self._played, self.view = None, DemoView()
         else:
             self.seed = str(recording.run.seed)
             self._price(recording, origin)
-        load(await self.get_state(PlayerState), self._played, seconds=math.inf)
+        load(await self.get_state(PlayerState), self._played)
         self._update_assumptions()
 
     async def _go_to(self, seconds: float | None) -> None:
-        """Move the player to the position from the URL, or to the end if the URL has no position."""
+        """Pause at the position from the URL.
+
+        Without a position, a run that is cued or was interrupted goes on, unless a presenter controls it. Any other run
+        shows its end.
+        """
+        player = await self.get_state(PlayerState)
+        goes_on = seconds is None and (player.cued or player.playing) and not self.presenting
+        stop(player)
+        if goes_on:
+            player.cued = True
+            return
         if self._played is not None and seconds is not None and seconds > self._played.seconds:
             late = f"at: This case ends after {self._played.seconds:.0f} seconds, so its end is shown."
             self.address_problems = [*self.address_problems, late]
-        move(await self.get_state(PlayerState), math.inf if seconds is None else seconds)
+        move(player, math.inf if seconds is None else seconds)
 
     async def _recompute_cost(self) -> None:
         """Compute the cost of the run again with the current prices, without moving the player."""
         if self._played is not None:
             self._price(self._played.recording, self.view.origin)
-            load(await self.get_state(PlayerState), self._played)
+            reprice(await self.get_state(PlayerState), self._played)
 
     def _price(self, recording: Recording, origin: Origin) -> None:
         self._played = Played(recording, in_force(self._defaults(recording), self._chosen))
         self.view = demo_view(self._played, origin, self._chosen.get(INCIDENTS))
+        self.company = company(recording, self._chosen)
+        self.standing = standing(self._played, self._chosen)
 
     def _defaults(self, recording: Recording) -> tuple[AssumedFigure, ...]:
-        figures = as_shipped(recording.assumptions)
-        return at_revenue(figures, self._chosen[REVENUE], recording.courses) if REVENUE in self._chosen else figures
+        return at_revenue(as_shipped(recording.assumptions), self._chosen, recording.courses.requests_per_hour)
 
     def _figures(self) -> tuple[AssumedFigure, ...]:
         return self._defaults(self._played.recording) if self._played else shipped_figures()
@@ -290,10 +313,11 @@ class DemoState(SeedState, rx.State):
         self.step, self.opens_at = "Starting the run", seconds
         self._update_assumptions()
 
-    async def _follow(self, scenario: str, seed: int, seconds: float | None = 0.0) -> Shows | None:
-        """Compute a run, show its progress to this viewer, and open it at `seconds`."""
+    async def _follow(self, scenario: str, seed: int, seconds: float | None = None) -> None:
+        """Compute a run, show its progress to this viewer, and play it or pause it at `seconds`."""
         async with self:
             self._begin(scenario, seed, seconds)
+            stop(await self.get_state(PlayerState))
             turn, token, chosen = self._turn, self.router.session.client_token, run_figures(self._chosen)
         telling, presence = ThrottledProgress(), Presence(token)
 
@@ -315,12 +339,11 @@ class DemoState(SeedState, rx.State):
             problem = f"The run failed: {error}"
         async with self:
             if self._turn != turn:
-                return None
+                return
             self.running, self.problem, self.lines = False, problem, []
             if recording is None:
                 self.problem = problem or "The run was stopped because the page was closed. Run it again."
                 self._update_assumptions()
-                return None
+                return
             await self._show(recording, "run")
             await self._go_to(seconds)
-        return [rx.scroll_to("content"), PlayerState.play]

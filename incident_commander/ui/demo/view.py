@@ -13,8 +13,10 @@ from ...replay.recording import Recording
 from ..components.charts import ChartView, Series, Tone, draw
 from .frames import CourseName, Played
 from .narration import PredictionLine, Sentence, handover_mttr_seconds, predictions, since
+from .steps import Step
 
 COMMANDER, ENGINEER, NOBODY = "Incident Commander", "Engineer on call", "No response"
+RESPONDERS: dict[CourseName, str] = {"ours": COMMANDER, "human": ENGINEER, "nobody": NOBODY}
 Origin = Literal["none", "recorded", "run"]
 
 _COMPARED = {
@@ -71,6 +73,7 @@ class DemoView(Value):
     long_figure: bool = False
     yearly: str = ""
     chart: ChartView = ChartView()
+    steps: tuple[Step, ...] = ()
     ours: tuple[Sentence, ...] = ()
     human: tuple[Sentence, ...] = ()
     predictions: tuple[PredictionLine, ...] = ()
@@ -97,6 +100,7 @@ def demo_view(played: Played, origin: Origin, incidents_a_year: float | None = N
         long_figure=len(end.saved) > len("$999,999"),
         yearly="" if incidents_a_year is None else _yearly(played, incidents_a_year),
         chart=_chart(played),
+        steps=played.steps,
         ours=played.ours,
         human=played.human,
         predictions=predictions(recording),
@@ -127,7 +131,7 @@ def _chart(played: Played) -> ChartView:
     ends = ", ".join(f"{name}: {text.whole_usd(played.usd_at(course, played.seconds))}" for course, name, _ in _DRAWN)
     return draw(
         "cost",
-        "Total cost to customers since the start",
+        "What the outage has cost so far",
         f"Three rising curves. Their values after {text.duration(played.seconds)}: {ends}.",
         [Series(name=name, tone=tone, values=played.usd(course)) for course, name, tone in _DRAWN],
         interval_seconds=played.interval_seconds,
@@ -168,7 +172,7 @@ def _after_the_call(recording: Recording) -> str:
         return "The engineer could not fix it either."
     if handover is not None:
         return "The engineer did not fix it before the simulation ended."
-    return "This older recording does not simulate the engineer's response. Select Run to include it."
+    return "This older recording does not simulate the engineer's response. Run the case again to include it."
 
 
 def _unbroken(seconds: float) -> str:

@@ -22,7 +22,7 @@ _DASHBOARDS = (
     ),
     (
         "/demo", "presentation", "Demo", "For executives",
-        "Compare a simulated outage with and without the agents.",
+        "Watch the agents fix a simulated outage in a minute, and see what that saves.",
     ),
     (
         "/transparency", "scan-search", "Transparency", "For engineers who want the details",

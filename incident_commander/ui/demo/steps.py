@@ -1,0 +1,150 @@
+"""Groups the events of a run into the five steps that /demo shows while it plays."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime
+from itertools import groupby
+from typing import Literal
+
+from ...agents.event_text import EventText, Tone, event_text
+from ...domain.ballot import VOTERS, Tally
+from ...domain.base import Value
+from ...domain.event import Event
+from ...domain.findings import Diagnosis
+from ...domain.record import IncidentRecord
+from ...domain.texts import wording as text
+from ...domain.texts.titles import diagnosis_title
+from ...replay.recording import Recording
+from . import narration
+
+StepName = Literal["Alert", "Diagnose", "Vote", "Fix", "Verify"]
+
+_PURPOSES: dict[StepName, str] = {
+    "Alert": "Monitoring reports that something is wrong.",
+    "Diagnose": "The agents search metrics, logs and recent changes for the cause.",
+    "Vote": "The agents vote on a fix, and act only if enough of them agree.",
+    "Fix": "The fix is applied, or the engineer on call is paged.",
+    "Verify": "The agents check that the fix has worked.",
+}
+_SKIPPED = "This step did not take place."
+
+
+class AgentVote(Value):
+    """Whether an agent voted for the plan that got the most votes."""
+
+    agent: str
+    agrees: bool
+
+
+class StepUpdate(Value):
+    """What a step shows from `at` until `until`. Both are simulated seconds since the start."""
+
+    at: float
+    until: float
+    time: str
+    text: str
+    detail: str = ""
+    tone: Tone = "plain"
+    votes: tuple[AgentVote, ...] = ()
+
+
+class Step(Value):
+    """One step of the response.
+
+    Attributes:
+        purpose: What the step is for. It is shown until the first update, which is at `at` seconds.
+        tone: How the step ended. It is `warn` if something went wrong and the agents did not put it right.
+    """
+
+    name: StepName
+    purpose: str
+    at: float
+    tone: Tone
+    updates: tuple[StepUpdate, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class _Entry:
+    """An event of the run, with the step to which it belongs."""
+
+    step: StepName
+    moment: datetime
+    words: EventText
+    votes: tuple[AgentVote, ...] = ()
+
+
+def steps(recording: Recording) -> tuple[Step, ...]:
+    """Return the five steps. A step without events says so at the end of the run."""
+    entries = sorted(_entries(recording), key=lambda entry: entry.moment)
+    return tuple(_step(name, [each for each in entries if each.step == name], recording) for name in _PURPOSES)
+
+
+def _step(name: StepName, entries: list[_Entry], recording: Recording) -> Step:
+    end, start = narration.length_seconds(recording.courses), narration.start_of_run(recording)
+    after_end = end + 1
+    groups = [
+        (at, list(group))
+        for at, group in groupby(entries, key=lambda entry: min(end, narration.since(start, entry.moment)))
+    ]
+    untils = [*(at for at, _ in groups[1:]), after_end]
+    updates = [_update(group, at, until) for (at, group), until in zip(groups, untils, strict=False)]
+    if not updates:
+        updates = [StepUpdate(at=end, until=after_end, time="", text=_SKIPPED, tone="quiet")]
+    went_wrong = any(each.tone in ("warn", "bad") for each in updates) and updates[-1].tone != "good"
+    tone = "warn" if went_wrong else updates[-1].tone
+    return Step(name=name, purpose=_PURPOSES[name], at=updates[0].at, tone=tone, updates=tuple(updates))
+
+
+def _update(entries: list[_Entry], at: float, until: float) -> StepUpdate:
+    """Combine the events of one moment. The last is the update's text, and the others become its detail."""
+    *earlier, last = entries
+    details = [each.words.title for each in earlier] or [last.words.detail]
+    return StepUpdate(
+        at=at,
+        until=until,
+        time=narration.clock_text(at),
+        text=narration.as_sentence(last.words.title),
+        detail=" ".join(map(narration.as_sentence, details)),
+        tone=last.words.tone,
+        votes=last.votes,
+    )
+
+
+def _entries(recording: Recording) -> Iterator[_Entry]:
+    record, courses = recording.shown_record, recording.courses
+    if record is None:
+        return
+    yield from (_Entry("Alert", *told) for told in narration.first_alert(record))
+    yield from (_Entry("Diagnose", each.occurred_at, _diagnosis(each)) for each in record.of_kind("diagnosis.made"))
+    yield from (_vote(event, record) for event in record.of_kind("quorum.reached", "quorum.failed"))
+    yield from (_Entry("Verify", *told) for told in (*narration.recovery(courses), *narration.checks(record)))
+    yield from _decisions(record)
+    yield from (_Entry("Fix", *told) for told in narration.after_handover(courses))
+
+
+def _diagnosis(event: Event) -> EventText:
+    diagnosis = Diagnosis.model_validate(event.payload)
+    if diagnosis.cause is None:
+        return EventText(event_text(event, ()).title, tone="warn")
+    evidence = diagnosis.cause.evidence
+    sources = ", ".join(dict.fromkeys(each.signal for each in evidence))
+    detail = f"It is based on {text.counted(len(evidence), 'observation')} ({sources})" if evidence else ""
+    return EventText(f"Root cause {diagnosis.verdict}: {diagnosis_title(diagnosis)}", detail, "mark")
+
+
+def _vote(event: Event, record: IncidentRecord) -> _Entry:
+    tally, words = Tally.model_validate(event.payload), event_text(event, record.all_plans)
+    leading = max(tally.votes.values(), key=len, default=())
+    votes = tuple(AgentVote(agent=text.sentence(voter), agrees=voter in leading) for voter in VOTERS)
+    if tally.certificate is not None:
+        words = EventText(f"{len(leading)} of {len(votes)} agents agree: {words.detail}", tone="good")
+    return _Entry("Vote", event.occurred_at, words, votes)
+
+
+def _decisions(record: IncidentRecord) -> Iterator[_Entry]:
+    """Describe approvals, actions and changes of status. A handover that replaces a fix belongs to the step Fix."""
+    has_acted = False
+    for event in narration.decisions(record):
+        has_acted = has_acted or event.kind == "action.received"
+        is_result = event.kind == "incident.status_changed" and (has_acted or event.payload["to"] != "escalated")
+        yield _Entry("Verify" if is_result else "Fix", event.occurred_at, event_text(event, record.all_plans))
