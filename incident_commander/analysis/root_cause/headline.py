@@ -1,5 +1,6 @@
 """Gives a hypothesis its title, and quotes the observations that it rests on."""
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -66,8 +67,7 @@ def title_with_release(title: str, hypothesis: Hypothesis, context: CauseContext
     deployments = {each.reference for each in context.reading.telemetry.changes if each.kind == "deploy"}
     if hypothesis.defect is not None or hypothesis.change is None or hypothesis.change not in deployments:
         return title
-    name = hypothesis.change[:SHORT_HASH_LENGTH] if COMMIT.fullmatch(hypothesis.change) else hypothesis.change
-    release = f"release {name}" if len(name) <= _MAX_RELEASE_CHARACTERS else "a release"
+    release = _release_words(hypothesis.change, hypothesis.service)
     statement = title.removesuffix(_TRIGGER_PHRASES["changed"])
     of_fault = fault_title(hypothesis.fault, hypothesis.service)
     titles = [] if statement == of_fault else [f"{statement} after {release}"]
@@ -76,6 +76,14 @@ def title_with_release(title: str, hypothesis: Hypothesis, context: CauseContext
     elif hypothesis.fault != "unknown":
         titles.append(f"{of_fault} after {release}")
     return next((each for each in titles if fits_title(f"{UNCONFIRMED} {each}")), title)
+
+
+def _release_words(reference: str, service: str) -> str:
+    """Return words such as `release 1.1`, or `a release` if its reference is not a short name."""
+    name = re.sub(rf"^{re.escape(service)}[ @:/-]+(?=\S)", "", reference)
+    if COMMIT.fullmatch(name):
+        return f"release {name[:SHORT_HASH_LENGTH]}"
+    return f"release {name}" if len(name) <= _MAX_RELEASE_CHARACTERS and " " not in name else "a release"
 
 
 def alert_quotations(context: CauseContext) -> tuple[str, ...]:

@@ -43,7 +43,7 @@ def blamed(seen: Observations) -> tuple[str, str, str | None]:
 def test_the_bad_release_is_found_among_innocent_ones(bad, fault, evidence) -> None:
     first = diagnosed(shop(RELEASES, bad, fault)).hypotheses[0]
     assert (first.service, first.fault, first.change) == (bad, "bad_deploy", f"{bad}-v2")
-    assert f"release {bad}-v2" in first.title
+    assert "release v2" in first.title
     assert any(re.search(evidence, each.what) for each in first.evidence), first.evidence
 
 
