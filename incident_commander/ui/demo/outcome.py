@@ -20,9 +20,7 @@ def headline() -> rx.Component:
     view = DemoState.view
     return rx.el.section(
         rx.el.p(
-            rx.el.strong(view.title),
-            ", case ",
-            view.seed,
+            rx.el.span(rx.el.strong(view.title), ", case ", view.seed),
             provenance(rx.cond(view.origin == "recorded", "recorded", "simulated"), ""),
             provenance("assumed", "prices and the engineer's times"),
             class_name="demo-eyebrow",
