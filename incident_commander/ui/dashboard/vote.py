@@ -17,7 +17,7 @@ def vote() -> rx.Component:
         rx.el.header(
             rx.el.h2(
                 rx.cond(shown.state == "none", "Vote", rx.cond(shown.current, "Current vote", "Last vote")),
-                rx.cond(shown.incident.practice, " in a simulation"),
+                rx.cond(shown.incident.practice, " in a simulation", ""),
                 id="vote-title",
             ),
             rx.el.span(shown.outcome, class_name="vote-outcome"),
