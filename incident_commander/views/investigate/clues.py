@@ -33,8 +33,7 @@ class ClueRow(Value):
 def clue_rows(summary: TelemetrySummary, selection: Selection) -> tuple[ClueRow, ...]:
     """Return the clues that a person should look at first. The filters do not change them."""
     axis = Axis.of(summary)
-    items = filter(None, map(summary.item, summary.clues[:MAX_CLUES]))
-    return tuple(_clue_row(item, axis, selection) for item in items)
+    return tuple(_clue_row(item, axis, selection) for id in summary.clues[:MAX_CLUES] if (item := summary.item(id)))
 
 
 def _clue_row(item: Item, axis: Axis, selection: Selection) -> ClueRow:
