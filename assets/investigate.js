@@ -220,7 +220,7 @@ export function SearchField({ name, label, hint, maxLength }) {
 }
 
 export function Wrappable({ text }) {
-  const pieces = text.match(/[^_,{]*[_,{]?/g).filter(Boolean);
+  const pieces = text.match(/[^_,{/]*[_,{/]*/g).filter(Boolean);
   return h(Fragment, null, ...pieces.flatMap((piece) => [piece, h("wbr")]));
 }
 

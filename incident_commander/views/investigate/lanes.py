@@ -22,6 +22,8 @@ _MAX_OF_ONE_METRIC = 2
 """The number of series of one metric that are shown before all other metrics have had their turn."""
 _MAX_MARKERS = 60
 _MAX_MARKER_CHARACTERS = 80
+_READ_BY_SERVICE = ("metrics", "logs")
+"""The kinds of telemetry for which a summary says from which services they were read."""
 _NOTHING_MATCHES = "Nothing that is stored matches this selection."
 
 
@@ -118,7 +120,12 @@ class Lanes:
 
     def _note(self, lane: Lane, signal: str, if_empty: str) -> str:
         """Explain an empty lane. A failure to read comes first, so that it is not mistaken for a quiet system."""
-        return "" if lane.rows else text.paragraph(why_unread(self.summary, signal), if_empty)
+        if lane.rows:
+            return ""
+        selected = next((each for each in self.summary.services if self.selection.is_service(each.name)), None)
+        if selected and signal in _READ_BY_SERVICE and signal not in selected.read and not self.summary.is_partial:
+            if_empty = f"No {signal} were read from {selected.name}."
+        return text.paragraph(why_unread(self.summary, signal), if_empty)
 
     def _lane(
         self,

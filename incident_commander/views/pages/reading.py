@@ -187,7 +187,9 @@ class Pages:
         view = OpsView(missing="", approvals=approval_rows(asked) if asked else ())
         view |= OpsView(precedence=precedence(data, awaits_approval=asked is not None))
         if data.summary is not None:
-            view |= OpsView(clues=clue_rows(data.summary, Selection.of(address)))
+            # Without a whole summary, the diagnosis's list of what else changed says more than the clues.
+            has_clues = address.tab == "investigate" or not data.summary.is_partial
+            view |= OpsView(clues=clue_rows(data.summary, Selection.of(address)) if has_clues else ())
         if address.tab == "evidence" and address.within is not None:
             view |= OpsView(insights=OpsView().insights)  # they quote other incidents
         elif address.tab == "evidence":

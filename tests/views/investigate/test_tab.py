@@ -74,6 +74,7 @@ def test_the_overview_puts_failures_before_sources_that_are_not_connected():
 def test_logs_that_could_not_be_read_do_not_look_quiet():
     without_logs = SUMMARY.updated({"items": tuple(each for each in SUMMARY.items if each.kind != "log")})
     assert tab(without_logs).logs.note.startswith("Not all logs could be read: the log server timed out.")
+    assert tab(service="mail").logs.note.endswith("No logs were read from mail.")
 
 
 def test_each_of_the_first_three_clues_leads_to_its_row_whatever_the_filters_are():

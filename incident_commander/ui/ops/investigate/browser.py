@@ -36,7 +36,7 @@ class SearchField(_InBrowser):
 
 
 class Wrappable(_InBrowser):
-    """Shows text in which the name of a metric may wrap after an underscore, a comma or a brace."""
+    """Shows text in which a metric's name or a URL may wrap after an underscore, a comma, a brace or a slash."""
 
     tag = "Wrappable"
 

@@ -5,6 +5,7 @@ import reflex as rx
 from ....views.investigate.clues import ClueRow
 from ...components.panels import panel
 from ..state import LiveState
+from .browser import Wrappable
 from .links import selection_link
 
 
@@ -24,7 +25,7 @@ def _clue(clue: ClueRow) -> rx.Component:
         selection_link(
             rx.el.strong(clue.text),
             rx.el.span(clue.began, class_name="item-began"),
-            rx.cond(clue.quote != "", rx.el.code(clue.quote)),
+            rx.cond(clue.quote != "", rx.el.code(Wrappable.create(text=clue.quote))),
             href=clue.href,
         ),
         key=clue.id,
