@@ -69,7 +69,7 @@ def test_every_badge_says_loopback_and_no_call_shows_a_scripted_answer(
     ai_answers = recorded.record.ai_answers
     page = viewer.open(f"/transparency?recording={NAME}&tab=services", width=width)
     calls = page.locator("#calls li")
-    expect(calls).to_have_count(len(ai_answers.usage))
+    expect(calls).to_have_count(len(recorded.record.ai_usage))
     sources = page.locator(".tab .provenance-source").all_text_contents()
     assert set(sources) == {"loopback"}
     for usage in ai_answers.usage:
@@ -82,7 +82,7 @@ def test_every_badge_says_loopback_and_no_call_shows_a_scripted_answer(
     expect(page.locator(".card-services")).to_contain_text("with no real answers")
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     page.locator(".tabs").get_by_role("link", name="Reasoning").click()
-    asked = {each.service for each in ai_answers.usage if each.service}
+    asked = {each.service for each in recorded.record.ai_usage if each.service}
     expect(page.locator("#made [data-service]").filter(has_text="stand-in, not AWS")).to_have_count(len(asked))
     expect(page.locator("#contributions [data-state=recorded]")).to_have_count(0)
     assert viewer.errors == []
