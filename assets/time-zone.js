@@ -1,7 +1,7 @@
 // The choice of time zone. It is stored in the browser, and Reflex's client sends it with every event.
 import { createElement as h, useEffect, useRef, useState } from "react";
 
-const KEY = "time-zone"; // also read in ui/reflex_internals.py and views/card/card.js
+const KEY = "time-zone"; // also read in views/card/card.js
 // Some browsers list these zones under names that their cities no longer have.
 const CURRENT_NAMES = {
   "America/Godthab": "America/Nuuk",
@@ -14,6 +14,7 @@ const CURRENT_NAMES = {
 const currentName = (zone) => CURRENT_NAMES[zone] ?? zone;
 
 const browserZone = () => currentName(Intl.DateTimeFormat().resolvedOptions().timeZone);
+export const readerZone = () => localStorage.getItem(KEY) || browserZone();
 
 function option(zone) {
   const parts = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" }).formatToParts();

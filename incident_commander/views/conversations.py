@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import hashlib
 import json
+import re
 import secrets
 from collections.abc import AsyncGenerator
 from dataclasses import dataclass
@@ -16,7 +17,7 @@ from ..domain.incident import Incident
 from ..domain.questions import LONGEST_QUESTION, Exchange, Fact, Inquiry, LocalAnswer, ModelReply, Statement
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import reading_in
+from ..domain.texts.reader_zone import reader_zone, reading_in
 from ..store import Database, Unit
 from .local_times import local_text
 from .pages.address import BACKTEST, RECORDING, incident_href
@@ -27,6 +28,7 @@ from .timeline import written_by_people
 if TYPE_CHECKING:
     from ..response.model_answers import ModelAnswers
 
+_SIMULATED_CLOCK = re.compile(r"(?<=:\d\d) simulated time")
 MOST_REMEMBERED = 20
 """The maximum number of questions that are stored for one conversation."""
 _UNFINISHED = "The model has not finished its answer. Ask again if it does not appear."
@@ -168,10 +170,13 @@ class Conversations:
 
 def in_reader_zone(exchange: Exchange, data: IncidentData) -> Exchange:
     """Convert the times in an answer for display. The question, commands and a model's tool results do not change."""
+    if reader_zone() is UTC:
+        return exchange
     written = [each for event in data.record.events for each in written_by_people(event)]
+    written += [change.summary for change in data.snapshot.changes]
 
     def converted(sentence: str) -> str:
-        return local_text(sentence, data.record.began_at, written)
+        return local_text(_SIMULATED_CLOCK.sub(" UTC", sentence), data.record.began_at, written)
 
     def cited(facts: tuple[Fact, ...]) -> tuple[Fact, ...]:
         return tuple(each.updated({"text": converted(each.text)}) if each.href else each for each in facts)

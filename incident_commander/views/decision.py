@@ -15,10 +15,11 @@ from ..domain.incident import Incident
 from ..domain.plan import Action, ActionName, Check, CheckOutcome, Plan, Receipt
 from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
-from ..domain.texts.reader_zone import local_date_time, local_time
+from ..domain.texts.reader_zone import local, local_date_time, local_time
 from ..domain.texts.stored_reasons import current_wording
 from ..response.authorisation import no_cure
 from ..response.observe import NO_TELEMETRY, lacked_telemetry
+from .local_times import Verbatim
 
 VOTE_STATES = ("for", "other", "abstained", "rejected", "missing")
 """The states that a vote can have, in display order from left to right."""
@@ -98,11 +99,11 @@ class ActionView(Value):
     kind: str = ""
     source: str = ""
     policy: str = ""
-    approval: str = ""
+    approval: Verbatim = ""
     rollback: str = ""
     rollback_state: str = ""
     certificate: str = ""
-    certificate_text: str = ""
+    certificate_text: Verbatim = ""
     told_only: bool = False
 
 
@@ -122,8 +123,8 @@ class UpdateRow(Value):
 
     at: str
     audience: str
-    subject: str
-    body: str
+    subject: Verbatim
+    body: Verbatim
     delivered: str
     failed: bool
 
@@ -306,11 +307,13 @@ def _certificate(incident: Incident, tally: Tally | None) -> dict[str, str]:
     certificate = tally.certificate if tally else None
     if certificate is None:
         return {}
+    at = certificate.issued_at
+    issued = f"{local(at):%H:%M:%S} simulated time" if incident.clock == "simulated" else local_date_time(at)
     return {
         "certificate": certificate.plan_digest,
         "certificate_text": (
             f"{len(supporters(certificate))} of {certificate.rule.n} agents signed it at "
-            f"{text.moment_in(incident, certificate.issued_at)}; {certificate.rule.required} were needed."
+            f"{issued}; {certificate.rule.required} were needed."
         ),
     }
 

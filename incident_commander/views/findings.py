@@ -17,6 +17,7 @@ from ..domain.texts.missing_data import most_important_first
 from ..domain.texts.reader_zone import local, zone_name
 from ..domain.texts.titles import capitalised_title
 from ..domain.texts.wording import one_line
+from .local_times import Verbatim
 from .sparklines import Sparkline, sparkline
 
 LARGEST_RATIO = 100
@@ -48,7 +49,7 @@ class DefectRow(Value):
     what: str = ""
     about: str = ""
     fix: str = ""
-    command: str = ""
+    command: Verbatim = ""
 
 
 class HypothesisRow(Value):

@@ -5,10 +5,10 @@ Only a time that is followed by `UTC` is converted, and the result names its zon
 
 import re
 from calendar import isleap
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime, timedelta
 from functools import cache
-from typing import Annotated, TypeVar, cast
+from typing import Annotated, NamedTuple, TypeVar, cast
 
 from pydantic import BaseModel
 
@@ -35,6 +35,18 @@ _TIME_OR_PERIOD = (
 _INNER_QUOTATION = r'(?<=[\s=:,(\[{])"(?=\S)[^"]*"'
 _QUOTATION = rf""""(?:[^"]|{_INNER_QUOTATION})*"?|“[^”]*”?|`[^`]*`|(?<!\w)'[^']*'(?!\w)"""
 _QUOTATION_OR_TIME = re.compile(f"{_QUOTATION}|{_TIME_OR_PERIOD}")
+
+
+class WrittenTime(NamedTuple):
+    """A time that was found in a sentence. `parts` are the pieces of its text, such as `month` and `clock`."""
+
+    moment: datetime
+    parts: dict[str, str]
+
+    @property
+    def has_date(self) -> bool:
+        """Whether the sentence states the date."""
+        return bool(self.parts["gap"])
 
 
 def with_local_times(view: T, near: datetime) -> T:
@@ -64,6 +76,21 @@ def local_text(sentence: str, near: datetime, verbatim: Iterable[str] = ()) -> s
     return pattern.sub(replacement, sentence)
 
 
+def split_at_times(sentence: str, near: datetime) -> Iterator[str | WrittenTime]:
+    """Yield the UTC times of a sentence, and the text around them, for a page that the browser converts itself."""
+    position = 0
+    for found in (each for each in _QUOTATION_OR_TIME.finditer(sentence) if each["end"]):
+        try:
+            times = _written_times(found, near)
+        except (ValueError, OverflowError):
+            continue
+        yield from (sentence[position : found.start()], times[0])
+        if found["start"]:
+            yield from (found["link"], times[1])
+        position = found.end()
+    yield sentence[position:]
+
+
 def nearest_moment(written: str, near: datetime) -> datetime:
     """Parse a UTC time such as `26 Dec 07:07`, whose missing parts come from `near`. Raises ValueError."""
     return _moment(_parts(written), near)
@@ -90,20 +117,27 @@ def _convertible_fields(model: type[BaseModel]) -> tuple[str, ...]:
 
 def _local_period(found: re.Match[str], near: datetime) -> str:
     """Convert a single time, or a period whose two ends share the word `UTC`."""
-    written_end = _parts(found["end"])
+    *earlier, end = _written_times(found, near)
+    if not earlier:
+        return f"{_in_reader_zone(end)} {zone_name(end.moment)}"
+    (start,) = earlier
+    if start.has_date and not end.has_date and local(start.moment).date() != local(end.moment).date():
+        end = WrittenTime(end.moment, start.parts | {"clock": end.parts["clock"]})
+    first_zone = "" if zone_name(start.moment) == zone_name(end.moment) else f" {zone_name(start.moment)}"
+    return f"{_in_reader_zone(start)}{first_zone}{found['link']}{_in_reader_zone(end)} {zone_name(end.moment)}"
+
+
+def _written_times(found: re.Match[str], near: datetime) -> tuple[WrittenTime, ...]:
+    """Parse a time, or the start and the end of a period. An end without a date takes it from the other end."""
+    end_parts = _parts(found["end"])
     if not found["start"]:
-        end = _moment(written_end, near)
-        return f"{_written_like(written_end, end)} {zone_name(end)}"
-    written_start = _parts(found["start"])
-    start = _moment(written_start, _moment(written_end, near))
-    end = _moment(written_end, start)
-    if written_start["gap"] and not written_end["gap"]:
-        end += timedelta(days=1) if end < start else timedelta()
-        if local(start).date() != local(end).date():
-            written_end = written_start | {"clock": written_end["clock"]}
-    first_zone = "" if zone_name(start) == zone_name(end) else f" {zone_name(start)}"
-    first, last = _written_like(written_start, start), _written_like(written_end, end)
-    return f"{first}{first_zone}{found['link']}{last} {zone_name(end)}"
+        return (WrittenTime(_moment(end_parts, near), end_parts),)
+    start_parts = _parts(found["start"])
+    start = WrittenTime(_moment(start_parts, _moment(end_parts, near)), start_parts)
+    end = WrittenTime(_moment(end_parts, start.moment), end_parts)
+    if start.has_date and not end.has_date and end.moment < start.moment:
+        end = WrittenTime(end.moment + timedelta(days=1), end_parts)
+    return start, end
 
 
 def _parts(written: str) -> dict[str, str]:
@@ -127,9 +161,9 @@ def _moment(written: dict[str, str], near: datetime) -> datetime:
     return min(moments, key=lambda moment: abs(moment - near))
 
 
-def _written_like(written: dict[str, str], moment: datetime) -> str:
+def _in_reader_zone(time: WrittenTime) -> str:
     """Format a moment in the reader's time zone, with the same parts as the text that it replaces."""
-    shown = local(moment)
+    shown, written = local(time.moment), time.parts
     clock = f"{shown:%H:%M:%S}"[: len(written["clock"])]
     if written["iso"]:
         return f"{shown:%Y-%m-%d}{written['gap']}{clock}"

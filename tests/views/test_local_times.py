@@ -7,7 +7,7 @@ import pytest
 
 from incident_commander.domain.base import Value
 from incident_commander.domain.texts.reader_zone import reading_in, typed_time, zone_named
-from incident_commander.views.local_times import Verbatim, local_text, with_local_times
+from incident_commander.views.local_times import Verbatim, local_text, split_at_times, with_local_times
 
 NEAR = datetime(2026, 11, 23, 14, tzinfo=UTC)
 
@@ -60,6 +60,14 @@ def test_daylight_saving_time_follows_from_the_nearest_date():
     assert shown("between 00:30 and 01:30 UTC", "Europe/Berlin", change) == "between 02:30 CEST and 02:30 CET"
     assert shown("29 Feb 23:30 UTC", "Europe/Berlin", datetime(2028, 3, 5, tzinfo=UTC)) == "1 Mar 00:30 CET"
     assert shown("at 14:00 UTC", "America/Sao_Paulo") == "at 11:00 UTC-03:00"
+
+
+def test_the_card_gets_each_time_with_its_date_and_no_quoted_one():
+    parts = split_at_times('"At 10:00 UTC" came between 23:50 and 00:10 UTC, not on 1 Dec 08:00 UTC.', NEAR)
+    marked = (each if isinstance(each, str) else f"[{each.moment:%d %H:%M} {each.has_date}]" for each in parts)
+    assert "".join(marked) == (
+        '"At 10:00 UTC" came between [23 23:50 False] and [24 00:10 False], not on [01 08:00 True].'
+    )
 
 
 def test_a_view_is_converted_except_for_what_people_wrote():

@@ -1,9 +1,12 @@
 """Shows the steps of a model's investigations on /transparency and on the incident page."""
 
+from datetime import UTC
+
 import reflex as rx
 
 from ...views.model.suggestions import CitedLine, SuggestionRow
 from ...views.model.trace import ExaminedRow, StepRow, TraceRow
+from ..operator import OperatorState
 from .badges import chip, provenance
 from .panels import empty, expandable, line, muted, panel, rows
 
@@ -33,6 +36,12 @@ def cited(lines: tuple[CitedLine, ...], page: str = "") -> rx.Component:
     return rows(lines, citation, class_name="cited")
 
 
+def models_zone() -> rx.Component:
+    """Tell a reader in another time zone how to read the times in a model's data, which is quoted unchanged."""
+    is_other = (OperatorState.time_zone != "") & (OperatorState.time_zone != str(UTC))
+    return rx.cond(is_other, muted(f"The times in the lines that the model read are in {UTC}."))
+
+
 def suggestion(row: SuggestionRow, *controls: rx.Component, page: str = "") -> rx.Component:
     """Render a cause or another conclusion of a model, with its confidence, its reasoning and its citations."""
     title = [rx.el.strong(row.title), rx.cond(row.confidence != "", chip(row.confidence))]
@@ -55,6 +64,7 @@ def _investigation(row: TraceRow, page: str) -> rx.Component:
     return rx.el.li(
         rx.el.h3(row.title, " ", rx.cond(row.running, chip("Running", "open", "status"))),
         rx.el.p(row.outcome),
+        models_zone(),
         rx.el.p(
             rx.cond(row.model != "", rx.el.code(row.model)),
             rx.cond(row.source != "", provenance(row.kind, row.source)),

@@ -8,7 +8,8 @@ const zone = timeZone ? { timeZone, timeZoneName: "short" } : {};
 
 function showLocally(time) {
   const moment = new Date(time.dateTime);
-  const day = "clock" in time.dataset || Math.abs(moment - Date.now()) < 12 * 3600_000 ? {} : { day: "numeric", month: "short" };
+  const isDistant = !("clock" in time.dataset) && Math.abs(moment - Date.now()) >= 12 * 3600_000;
+  const day = "date" in time.dataset || isDistant ? { day: "numeric", month: "short" } : {};
   time.title = time.textContent;
   time.textContent = moment.toLocaleString("en-GB", { ...day, ...zone, hour: "2-digit", minute: "2-digit" }).replace(/ GMT(?=[+-])/, " UTC");
 }

@@ -3,21 +3,22 @@
 import re
 from base64 import b64encode
 from collections.abc import Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 from functools import cache
 from html import escape
 from pathlib import Path
 
 from ...access.content_policy import content_policy, script_hashes
+from ...domain.base import utc_now
 from ...domain.settings import PROJECT
 from ..charts import HEIGHT, WIDTH, ChartView
+from ..local_times import WrittenTime, split_at_times
 from ..operator import ApprovalRow
 from .choices import Choice, Offer
 from .content import Summary
 
 _MAX_ROOMY_CHARACTERS = 440
 """The amount of text that fits above the buttons in a phone's browser (390 by 664 px). More is set in smaller type."""
-_CLOCK = re.compile(r"\b([01]\d|2[0-3]):([0-5]\d)(?::[0-5]\d)? UTC\b")
 _BRAND = "Incident Commander"
 
 
@@ -49,13 +50,13 @@ def _option(asked: ApprovalRow, button: str = "") -> str:
     undo = "<strong>Cannot be undone.</strong>" if asked.irreversible else "Can be undone."
     denied = (f"Denied before: {each}" for each in asked.denied_before[:1])
     checks = "".join(f"<li>{escape(each)}</li>" for each in asked.checks)
-    cause = f"<h2>Root cause</h2><p>{escape(asked.model_cause)}</p>" if asked.model_cause else ""
+    cause = f"<h2>Root cause</h2><p>{_with_times(asked.model_cause, utc_now())}</p>" if asked.model_cause else ""
     return (
         f'<section class="step option"><h2>{escape(asked.source or "Proposed fix")}</h2>'
         f'<p class="cause">{escape(asked.text)}</p>'
         f"<p>{escape(asked.effect)} {undo} {escape(asked.agreement)}</p>"
         + _warnings(asked.disagreement, " ".join(asked.objections), *denied)
-        + f"<details><summary>Reasons and checks</summary><p>{escape(asked.rationale)}</p>{cause}"
+        + f"<details><summary>Reasons and checks</summary><p>{_with_times(asked.rationale, utc_now())}</p>{cause}"
         f"<h2>Also affected</h2><p>{escape(asked.blast_radius)}</p>"
         f"<h2>Checks after the action</h2><ul>{checks}</ul></details>{button}</section>"
     )
@@ -152,20 +153,21 @@ def _buttons(*buttons: str) -> str:
     return f'<div class="buttons">{"".join(buttons)}</div>'
 
 
-def _time(at: datetime) -> str:
+def _time(at: datetime, form: str = "%H:%M") -> str:
     """Return a time in UTC, which the card's script replaces with the reader's local time."""
-    return f'<time datetime="{at.isoformat(timespec="seconds")}">{at:%H:%M}&nbsp;UTC</time>'
+    return f'<time datetime="{at.isoformat(timespec="seconds")}">{at:{form}}&nbsp;UTC</time>'
 
 
 def _with_times(sentence: str, near: datetime) -> str:
-    """Escape a sentence, and mark its times of day so that they are shown in local time too."""
+    """Escape a sentence, and mark its times so that they are shown in local time too."""
+    parts = split_at_times(sentence, near)
+    return "".join(escape(each) if isinstance(each, str) else _written_time(each) for each in parts)
 
-    def marked(found: re.Match[str]) -> str:
-        at = near.replace(hour=int(found[1]), minute=int(found[2]))
-        at -= timedelta(days=round((at - near) / timedelta(days=1)))
-        return _time(at).replace("<time", "<time data-clock")
 
-    return _CLOCK.sub(marked, escape(sentence))
+def _written_time(time: WrittenTime) -> str:
+    """Return a time from a sentence. It is shown with a date only if the sentence has one."""
+    kind, form = ("date", "%d %b %H:%M") if time.has_date else ("clock", "%H:%M")
+    return _time(time.moment, form).replace("<time", f"<time data-{kind}")
 
 
 def _page(title: str, content: str, severity: str = "", details: str = "") -> str:

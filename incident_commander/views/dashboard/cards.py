@@ -15,6 +15,7 @@ from ...domain.risk import Risk
 from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.texts.model_texts import agreement_text, brief_opinion, checks_text, conclusion_text
+from ..local_times import Verbatim
 from ..model.progress import doing, investigations_at, recent_steps
 from .findings import Finding, finding_of, likelihood
 
@@ -56,7 +57,7 @@ class IncidentLink(Value):
     """An incident to link to; `id` is empty if there is none."""
 
     id: str = ""
-    title: str = ""
+    title: Verbatim = ""
     practice: bool = False
 
     @classmethod

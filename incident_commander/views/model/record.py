@@ -3,6 +3,7 @@
 from ...business.model_record import ModelRecord
 from ...domain.base import Value
 from ...domain.texts import wording as text
+from ..local_times import Verbatim
 from ..pages.address import incident_href
 
 RECORD_TITLE = "Model record"
@@ -23,7 +24,7 @@ class RecordFigure(Value):
 class CorrectedRow(Value):
     """A link to an incident in which a person corrected the model."""
 
-    title: str
+    title: Verbatim
     href: str
     opened: str
 

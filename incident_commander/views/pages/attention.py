@@ -3,6 +3,7 @@
 from ...domain.base import Value
 from ...store import Unit
 from ...store.incident_list import Moment
+from ..local_times import Verbatim
 from .address import incident_href, is_within
 
 _LOOKED_THROUGH = 10
@@ -12,7 +13,7 @@ class News(Value):
     """An announcement. A browser shows it only if its `sequence` exceeds that of every earlier announcement."""
 
     sequence: int = 0
-    text: str = ""
+    text: Verbatim = ""
     href: str = ""
 
 

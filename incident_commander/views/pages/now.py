@@ -29,6 +29,7 @@ from ...paging.incident_text import (
     phase_of,
 )
 from ..alerts import LinkRow, day_and_time, firing_count, link_rows
+from ..local_times import Verbatim
 from .address import incident_href
 from .inaction import METRICS, Obstacle, obstacle
 from .incident_data import IncidentData
@@ -66,7 +67,7 @@ class AnswersView(Value):
             not moved.
     """
 
-    firing: str = ""
+    firing: Verbatim = ""
     what: str = ""
     quotations: tuple[str, ...] = ()
     missing: str = ""
@@ -75,14 +76,14 @@ class AnswersView(Value):
     model_notes: tuple[str, ...] = ()
     other_opinion: str = ""
     no_model_fix: str = ""
-    model_step: str = ""
+    model_step: Verbatim = ""
     began: str = ""
     affected: str = ""
     doing: str = ""
     obstacle: Obstacle = Obstacle()
     needed: str = ""
     fix: str = ""
-    command: str = ""
+    command: Verbatim = ""
     checked: str = ""
     warning: str = ""
     successor: str = ""
@@ -204,7 +205,7 @@ def _began(record: IncidentRecord) -> str:
     started, first_sign = moments["Started"], moments.get("First sign")
     basis = "" if started.at == record.incident.began_at else f", when {started.meaning}"
     if record.incident.clock == "simulated":
-        return f"{started.at:%H:%M} simulated time{basis}"
+        return f"{local(started.at):%H:%M} simulated time{basis}"
     again = f". It came back on {day_and_time(record.began_at)}" if record.began_at > record.incident.began_at else ""
     if first_sign is None:
         return f"{day_and_time(started.at)}{basis}{again}{again and '.'}"

@@ -3,7 +3,7 @@
 import reflex as rx
 
 from ....views.model.steps import StepLine
-from ...components.model_trace import cited
+from ...components.model_trace import cited, models_zone
 from ...components.panels import expandable, muted, panel
 from ..state import LiveState
 
@@ -26,6 +26,7 @@ def model_at_work() -> rx.Component:
         rx.cond(work.cited, "Show all steps and the cited lines", "Show all steps"),
         rx.el.ol(rx.foreach(work.steps, _step), class_name="model-steps"),
         cited(work.cited),
+        rx.cond(work.cited, models_zone()),
     )
     shown = panel(
         "Investigation by the model",
@@ -57,7 +58,7 @@ def cited_without_item() -> rx.Component:
 def _citation() -> rx.Component:
     opened = LiveState.citation
     caption = rx.el.figcaption(rx.el.strong("The model cited this line. "), opened.source, ".")
-    return rx.el.figure(caption, rx.el.code(opened.line), class_name="opened-citation")
+    return rx.el.figure(caption, rx.el.code(opened.line), models_zone(), class_name="opened-citation")
 
 
 def _step(step: StepLine) -> rx.Component:

@@ -1,0 +1,86 @@
+"""No page shows a time in another zone than the reader's."""
+
+import re
+from datetime import UTC
+from zoneinfo import ZoneInfo
+
+import pytest
+from pydantic import BaseModel
+
+from incident_commander.domain.base import utc_now
+from incident_commander.domain.texts.reader_zone import reading_in
+from incident_commander.views.local_times import VERBATIM, with_local_times
+from incident_commander.views.pages.address import PATHS, RECORDING, TABS, Address
+from incident_commander.views.pages.reading import Pages
+from incident_commander.views.recording.folder import RecordingsFolder
+from tests.access.team import team_in
+from tests.running import REPOSITORY
+
+pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
+
+KOLKATA = ZoneInfo("Asia/Kolkata")
+CLOCK = re.compile(r"(?<![\w:.+-])\d\d:\d\d(?::\d\d)?(?![\w:])")
+QUOTATION = re.compile(r'"[^"<>]*"|&quot;.*?&quot;')
+CONVERTED_BY_THEIR_VIEW = {
+    "TimelineRow.title",
+    "TimelineRow.detail",
+    "PostmortemView.html",
+    "PostmortemView.html_after",
+}
+DEFINED_IN_UTC = {"BudgetView.name", "BarPlot.title"}
+"""Budgets and results are counted in days that begin at midnight UTC, and say so."""
+
+
+@pytest.fixture
+async def team(tmp_path):
+    async with team_in(tmp_path) as team:
+        yield team
+
+
+def texts(value, field=""):
+    """Yield each text that the product wrote, with the name of its field."""
+    if isinstance(value, str):
+        yield field, QUOTATION.sub("", value)
+    elif isinstance(value, tuple | list):
+        for each in value:
+            yield from texts(each, field)
+    elif isinstance(value, BaseModel):
+        for name, definition in type(value).model_fields.items():
+            inner = f"{type(value).__name__}.{name}"
+            if VERBATIM not in definition.metadata or inner in CONVERTED_BY_THEIR_VIEW:
+                yield from texts(getattr(value, name), inner)
+
+
+async def in_another_zone(read):
+    """Return the texts of a view that name UTC, or that show a reader in India the same time as a reader in UTC."""
+    views = {}
+    for zone in (UTC, KOLKATA):
+        with reading_in(zone):
+            views[zone] = list(texts(with_local_times(await read(), utc_now())))
+    in_utc = {(field, time) for field, text in views[UTC] for time in CLOCK.findall(text)}
+    return {
+        field: text[:300]
+        for field, text in views[KOLKATA]
+        if re.search(r"\bUTC\b", text) or any((field, time) in in_utc for time in CLOCK.findall(text))
+    }
+
+
+async def test_every_tab_of_a_real_and_of_a_recorded_incident_is_in_the_readers_zone(team):
+    pages = Pages(team.commander.operations, RecordingsFolder(REPOSITORY / "assets" / "scenarios"))
+    incidents = (await team.incident("checkout"), f"{RECORDING}ddos_attack-1")
+    addresses = [Address("incident", name, tab) for name in incidents for tab in TABS["incident"]]
+    addresses += [Address(page, tab=tab) for page in PATHS for tab in TABS.get(page, ("",))]
+    found = await in_another_zone(pages.dashboard)
+    for address in addresses:
+        found |= await in_another_zone(lambda address=address: pages.page(address))
+    assert [f"{field}: {text}" for field, text in found.items() if field not in DEFINED_IN_UTC] == []
+
+
+def test_no_component_labels_a_time_as_utc():
+    labels = re.compile(r'"[^"\n]*\bUTC\b[^"\n]*"')
+    lines = (
+        f"{path.name}: {line.strip()}"
+        for path in (REPOSITORY / "incident_commander" / "ui").rglob("*.py")
+        for line in path.read_text("utf-8").splitlines()
+    )
+    assert [line for line in lines if labels.search(line) and '"""' not in line and "} UTC" not in line] == []
