@@ -19,7 +19,7 @@ from ..domain.record import IncidentRecord
 from ..domain.texts import wording as text
 from ..domain.texts.reader_zone import reader_zone, reading_in
 from ..store import Database, Unit
-from .local_times import local_text
+from .local_times import local_model_text, local_text
 from .pages.address import BACKTEST, RECORDING, incident_href
 from .pages.incident_data import IncidentData
 from .pages.questions import facts_of, ranked, search
@@ -182,7 +182,10 @@ def in_reader_zone(exchange: Exchange, data: IncidentData) -> Exchange:
         return tuple(each.updated({"text": converted(each.text)}) if each.href else each for each in facts)
 
     stored = exchange.stored.updated({"text": converted(exchange.stored.text), "facts": cited(exchange.stored.facts)})
-    statements = (Statement(text=converted(each.text), facts=cited(each.facts)) for each in exchange.statements)
+    statements = (
+        Statement(text=local_model_text(each.text, data.record.began_at), facts=cited(each.facts))
+        for each in exchange.statements
+    )
     return exchange.updated({"stored": stored, "statements": tuple(statements)})
 
 

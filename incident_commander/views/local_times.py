@@ -1,11 +1,11 @@
 """Converts the UTC times in finished sentences, such as those of a stored diagnosis, to the reader's time zone.
 
-Only a time that is followed by `UTC` is converted, and the result names its zone. Converting twice is harmless.
+A time is recognised by the word `UTC` after it. The result names its zone too, so converting twice is harmless.
 """
 
 import re
 from calendar import isleap
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from datetime import UTC, datetime, timedelta
 from functools import cache
 from typing import Annotated, NamedTuple, TypeVar, cast
@@ -15,10 +15,14 @@ from pydantic import BaseModel
 from ..domain.texts.reader_zone import local, reader_zone, zone_name
 
 T = TypeVar("T")
+_Conversion = Callable[[str, datetime], str]
 
 VERBATIM = "verbatim"
 Verbatim = Annotated[str, VERBATIM]
 """Text that `with_local_times` leaves alone: a log line, a command, a query, or anything that a person wrote."""
+BY_MODEL = "by a model"
+ModelText = Annotated[str, BY_MODEL]
+"""A model's own sentences. It reads all its data in UTC, so its times are converted even if they name no zone."""
 
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 _WEEKDAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
@@ -28,13 +32,17 @@ _NAMED_DATE = (
 )
 _MOMENT = re.compile(rf"(?:(?:{_ISO_DATE}|{_NAMED_DATE})(?P<gap> at |,? ))?(?P<clock>\d\d:\d\d(?::\d\d)?)")
 _ANY_MOMENT = re.sub(r"\?P<\w+>", "?:", _MOMENT.pattern)
-_TIME_OR_PERIOD = (
-    rf"(?<![\w:.])(?:(?P<start>{_ANY_MOMENT})(?P<link> to | and | until ))?(?P<end>{_ANY_MOMENT}) UTC(?!\w|[+-]\d)"
-)
+_LINK = r" to | and | until | ?[-\u2013] ?"
+_TIME_OR_PERIOD = rf"(?<![\w:.])(?:(?P<start>{_ANY_MOMENT})(?P<link>{_LINK}))?(?P<end>{_ANY_MOMENT}) UTC(?!\w|[+-]\d)"
 # A quoted log line can contain quotations of its own, and has no closing mark if it was cut short.
 _INNER_QUOTATION = r'(?<=[\s=:,(\[{])"(?=\S)[^"]*"'
 _QUOTATION = rf""""(?:[^"]|{_INNER_QUOTATION})*"?|“[^”]*”?|`[^`]*`|(?<!\w)'[^']*'(?!\w)"""
 _QUOTATION_OR_TIME = re.compile(f"{_QUOTATION}|{_TIME_OR_PERIOD}")
+_PREPOSITIONS = "at|since|from|until|by|around|about|between|before|after"
+_QUOTATION_OR_TIME_WITHOUT_ZONE = re.compile(
+    rf"{_QUOTATION}|(?<![\w-])(?P<time>(?i:{_PREPOSITIONS}) (?>{_ANY_MOMENT}(?:(?:{_LINK}){_ANY_MOMENT})?))"
+    r"(?!\w|[.:+-]\d| \(?[A-Z]{2,5}\b| [ap]\.?m\b| local)"
+)
 
 
 class WrittenTime(NamedTuple):
@@ -76,6 +84,14 @@ def local_text(sentence: str, near: datetime, verbatim: Iterable[str] = ()) -> s
     return pattern.sub(replacement, sentence)
 
 
+def local_model_text(sentence: str, near: datetime) -> str:
+    """Like `local_text`, for a `ModelText`."""
+    if reader_zone() is UTC:
+        return sentence
+    labelled = _QUOTATION_OR_TIME_WITHOUT_ZONE.sub(lambda found: found[0] + (" UTC" if found["time"] else ""), sentence)
+    return local_text(labelled, near)
+
+
 def split_at_times(sentence: str, near: datetime) -> Iterator[str | WrittenTime]:
     """Yield the UTC times of a sentence, and the text around them, for a page that the browser converts itself."""
     position = 0
@@ -96,23 +112,28 @@ def nearest_moment(written: str, near: datetime) -> datetime:
     return _moment(_parts(written), near)
 
 
-def _converted(value: object, near: datetime) -> object:
+def _converted(value: object, near: datetime, convert: _Conversion = local_text) -> object:
     if isinstance(value, str):
-        return local_text(value, near)
+        return convert(value, near)
     if isinstance(value, BaseModel):
-        fields = ((name, getattr(value, name)) for name in _convertible_fields(type(value)))
-        changed = {name: new for name, old in fields if (new := _converted(old, near)) is not old}
+        fields = ((name, getattr(value, name), how) for name, how in _conversions(type(value)).items())
+        changed = {name: new for name, old, how in fields if (new := _converted(old, near, how)) is not old}
         return value.model_copy(update=changed) if changed else value
     if type(value) in (tuple, list):
         items = cast(list[object], value)
-        converted = [_converted(each, near) for each in items]
+        converted = [_converted(each, near, convert) for each in items]
         return value if all(new is old for new, old in zip(converted, items, strict=True)) else type(items)(converted)
     return value
 
 
 @cache
-def _convertible_fields(model: type[BaseModel]) -> tuple[str, ...]:
-    return tuple(name for name, field in model.model_fields.items() if VERBATIM not in field.metadata)
+def _conversions(model: type[BaseModel]) -> dict[str, _Conversion]:
+    """Return the function that converts each field of a model, for the fields that are not `Verbatim`."""
+    return {
+        name: local_model_text if BY_MODEL in field.metadata else local_text
+        for name, field in model.model_fields.items()
+        if VERBATIM not in field.metadata
+    }
 
 
 def _local_period(found: re.Match[str], near: datetime) -> str:

@@ -7,7 +7,13 @@ import pytest
 
 from incident_commander.domain.base import Value
 from incident_commander.domain.texts.reader_zone import reading_in, typed_time, zone_named
-from incident_commander.views.local_times import Verbatim, local_text, split_at_times, with_local_times
+from incident_commander.views.local_times import (
+    Verbatim,
+    local_model_text,
+    local_text,
+    split_at_times,
+    with_local_times,
+)
 
 NEAR = datetime(2026, 11, 23, 14, tzinfo=UTC)
 
@@ -29,6 +35,7 @@ def shown(sentence, zone="Asia/Kolkata", near=NEAR, verbatim=()):
         ("since 05 Nov 2026, 20:00 UTC", "since 06 Nov 2026, 01:30 IST"),
         ("Until Mon 23 Nov 21:00 UTC", "Until Tue 24 Nov 02:30 IST"),
         ("between 14:00:01 and 14:02:00 UTC", "between 19:30:01 and 19:32:00 IST"),
+        ("14:00-14:02 UTC", "19:30-19:32 IST"),
         ("23 Nov 10:00 to 24 Nov 20:00 UTC", "23 Nov 15:30 to 25 Nov 01:30 IST"),
         ("from 2026-11-23 18:00 to 19:00 UTC", "from 2026-11-23 23:30 to 2026-11-24 00:30 IST"),
         ('It logged "down at 14:00 UTC" at 14:01 UTC.', 'It logged "down at 14:00 UTC" at 19:31 IST.'),
@@ -60,6 +67,16 @@ def test_daylight_saving_time_follows_from_the_nearest_date():
     assert shown("between 00:30 and 01:30 UTC", "Europe/Berlin", change) == "between 02:30 CEST and 02:30 CET"
     assert shown("29 Feb 23:30 UTC", "Europe/Berlin", datetime(2028, 3, 5, tzinfo=UTC)) == "1 Mar 00:30 CET"
     assert shown("at 14:00 UTC", "America/Sao_Paulo") == "at 11:00 UTC-03:00"
+
+
+def test_a_models_times_are_converted_even_without_a_zone_but_its_commands_are_not():
+    kept = (
+        'It logged "stop at 14:00", at 15:00 CET, at 2:00:00 pm and after 14:00:00.5. Run journalctl --since 14:00:00.'
+    )
+    with reading_in(ZoneInfo("Asia/Kolkata")):
+        said = local_model_text(f"At 14:03:00, and between 14:04 and 14:05 UTC. {kept}", NEAR)
+        assert said == f"At 19:33:00 IST, and between 19:34 and 19:35 IST. {kept}"
+        assert local_model_text(said, NEAR) == said
 
 
 def test_the_card_gets_each_time_with_its_date_and_no_quoted_one():

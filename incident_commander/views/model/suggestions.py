@@ -15,7 +15,7 @@ from ...domain.texts import wording as text
 from ...domain.texts.fault_texts import cause_phrase
 from ...domain.texts.model_texts import conclusion_text, suggested_phrase
 from ..decision import side_effect
-from ..local_times import Verbatim
+from ..local_times import ModelText, Verbatim
 from .progress import doing, investigations_at, start_time
 from .steps import source_in_words
 
@@ -52,11 +52,11 @@ class SuggestionRow(Value):
         confidence: The model's own confidence in a cause, such as `High confidence`. It may be empty.
     """
 
-    title: str
+    title: ModelText
     confidence: str = ""
-    explanation: str = ""
+    explanation: ModelText = ""
     cited: tuple[CitedLine, ...] = ()
-    check_next: str = ""
+    check_next: ModelText = ""
     offers: tuple[Offer, ...] = ()
 
 

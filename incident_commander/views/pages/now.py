@@ -1,5 +1,7 @@
 """Summarises an incident: what is broken, when it began, who is affected, what is being done, and the next step."""
 
+from typing import Annotated
+
 from ...agents.event_text import closing_of, event_text
 from ...domain.alert import SEVERITIES
 from ...domain.approval_options import shown_options
@@ -29,7 +31,7 @@ from ...paging.incident_text import (
     phase_of,
 )
 from ..alerts import LinkRow, day_and_time, firing_count, link_rows
-from ..local_times import Verbatim
+from ..local_times import BY_MODEL, ModelText, Verbatim
 from .address import incident_href
 from .inaction import METRICS, Obstacle, obstacle
 from .incident_data import IncidentData
@@ -71,12 +73,12 @@ class AnswersView(Value):
     what: str = ""
     quotations: tuple[str, ...] = ()
     missing: str = ""
-    headline: str = ""
+    headline: ModelText = ""
     model_label: str = ""
-    model_notes: tuple[str, ...] = ()
-    other_opinion: str = ""
+    model_notes: Annotated[tuple[str, ...], BY_MODEL] = ()
+    other_opinion: ModelText = ""
     no_model_fix: str = ""
-    model_step: Verbatim = ""
+    model_step: ModelText = ""
     began: str = ""
     affected: str = ""
     doing: str = ""

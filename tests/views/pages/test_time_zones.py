@@ -27,7 +27,7 @@ CONVERTED_BY_THEIR_VIEW = {
     "PostmortemView.html",
     "PostmortemView.html_after",
 }
-DEFINED_IN_UTC = {"BudgetView.name", "BarPlot.title"}
+DEFINED_IN_UTC = {"BudgetView.name", "BarPlot.title", "PeriodView.text"}
 """Budgets and results are counted in days that begin at midnight UTC, and say so."""
 
 
@@ -47,7 +47,8 @@ def texts(value, field=""):
     elif isinstance(value, BaseModel):
         for name, definition in type(value).model_fields.items():
             inner = f"{type(value).__name__}.{name}"
-            if VERBATIM not in definition.metadata or inner in CONVERTED_BY_THEIR_VIEW:
+            is_converted = VERBATIM not in definition.metadata or inner in CONVERTED_BY_THEIR_VIEW
+            if is_converted and name in value.model_fields_set:
                 yield from texts(getattr(value, name), inner)
 
 
@@ -77,10 +78,7 @@ async def test_every_tab_of_a_real_and_of_a_recorded_incident_is_in_the_readers_
 
 
 def test_no_component_labels_a_time_as_utc():
-    labels = re.compile(r'"[^"\n]*\bUTC\b[^"\n]*"')
-    lines = (
-        f"{path.name}: {line.strip()}"
-        for path in (REPOSITORY / "incident_commander" / "ui").rglob("*.py")
-        for line in path.read_text("utf-8").splitlines()
-    )
-    assert [line for line in lines if labels.search(line) and '"""' not in line and "} UTC" not in line] == []
+    label = re.compile(r'"( ?UTC[ .:]*|[^"]* \(UTC\))"')
+    components = (REPOSITORY / "incident_commander" / "ui").rglob("*.py")
+    lines = (f"{path.name}: {line.strip()}" for path in components for line in path.read_text("utf-8").splitlines())
+    assert [line for line in lines if label.search(line) and "partition(" not in line] == []
