@@ -60,7 +60,7 @@ def trend_plots(steps: Sequence[Step]) -> tuple[BarPlot, ...]:
     if not any(step.incidents for step in steps):
         return ()
     if steps[0].length == "hour":
-        headings, rows = trend_table([step.updated({"start": local(step.start)}) for step in steps])
+        headings, rows = trend_table([step.model_copy(update={"start": local(step.start)}) for step in steps])
         return _plots(headings[0], rows)
     headings, rows = trend_table(steps)
     plots = _plots(headings[0], rows)
