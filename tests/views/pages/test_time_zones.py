@@ -77,6 +77,19 @@ async def test_every_tab_of_a_real_and_of_a_recorded_incident_is_in_the_readers_
     assert [f"{field}: {text}" for field, text in found.items() if field not in DEFINED_IN_UTC] == []
 
 
+async def test_the_documents_that_a_reader_edits_and_copies_are_the_same_in_every_zone(team):
+    pages = Pages(team.commander.operations, RecordingsFolder(REPOSITORY / "assets" / "scenarios"))
+    await team.incident("checkout")
+    documents = []
+    for zone in (UTC, KOLKATA):
+        with reading_in(zone):
+            postmortem = (await pages.page(Address("incident", f"{RECORDING}ddos_attack-1", "postmortem"))).postmortem
+            report = with_local_times(await pages.page(Address("automation", tab="report")), utc_now()).executive
+        documents.append((postmortem.source, postmortem.markdown, report.markdown))
+    assert documents[0] == documents[1]
+    assert "Time (IST)" in postmortem.html_after
+
+
 def test_no_component_labels_a_time_as_utc():
     label = re.compile(r'"( ?UTC[ .:]*|[^"]* \(UTC\))"')
     components = (REPOSITORY / "incident_commander" / "ui").rglob("*.py")
