@@ -1,20 +1,7 @@
 // The choice of time zone. It is stored in the browser, and Reflex's client sends it with every event.
 import { createElement as h, useEffect, useRef, useState } from "react";
 
-const KEY = "time-zone"; // also read in views/card/card.js
-// Some browsers list these zones under names that their cities no longer have.
-const CURRENT_NAMES = {
-  "America/Godthab": "America/Nuuk",
-  "Asia/Calcutta": "Asia/Kolkata",
-  "Asia/Katmandu": "Asia/Kathmandu",
-  "Asia/Rangoon": "Asia/Yangon",
-  "Asia/Saigon": "Asia/Ho_Chi_Minh",
-  "Europe/Kiev": "Europe/Kyiv",
-};
-const currentName = (zone) => CURRENT_NAMES[zone] ?? zone;
-
-const browserZone = () => currentName(Intl.DateTimeFormat().resolvedOptions().timeZone);
-export const readerZone = () => localStorage.getItem(KEY) || browserZone();
+const KEY = "time-zone"; // also read in ui/reflex_internals.py and views/card/card.js
 
 function option(zone) {
   const parts = new Intl.DateTimeFormat("en", { timeZone: zone, timeZoneName: "longOffset" }).formatToParts();
@@ -23,7 +10,7 @@ function option(zone) {
   return { zone, region: zone.split("/")[0], label: `${zone.split("/").pop().replaceAll("_", " ")} (${offset})` };
 }
 
-function zonesByRegion() {
+function zonesByRegion(currentName) {
   const zones = Intl.supportedValuesOf("timeZone").filter((zone) => zone.includes("/"));
   const options = zones.map(currentName).map(option).sort((a, b) => a.label.localeCompare(b.label));
   return [...new Set(options.map(({ region }) => region))].sort().map((region) =>
@@ -35,7 +22,8 @@ function zonesByRegion() {
   );
 }
 
-export function TimeZoneForm({ onChanged }) {
+export function TimeZoneForm({ currentNames, onChanged }) {
+  const currentName = (zone) => currentNames[zone] ?? zone;
   const [choices, setChoices] = useState(null); // hundreds of options, so they are listed when they are first needed
   const [chosen, choose] = useState("");
   const form = useRef(null);
@@ -43,7 +31,8 @@ export function TimeZoneForm({ onChanged }) {
     const dialog = form.current.closest("dialog");
     const opened = new MutationObserver(() => {
       choose(localStorage.getItem(KEY) ?? "");
-      setChoices((listed) => listed ?? { own: browserZone(), regions: zonesByRegion() });
+      const own = currentName(Intl.DateTimeFormat().resolvedOptions().timeZone);
+      setChoices((listed) => listed ?? { own, regions: zonesByRegion(currentName) });
     });
     opened.observe(dialog, { attributeFilter: ["open"] });
     const changedInOtherTab = ({ key }) => key === KEY && onChanged();

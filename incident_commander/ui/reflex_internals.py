@@ -40,8 +40,8 @@ _CLIENT_CHANGES = {
     # The server disconnects a page whose viewer has signed in or has lost a right, and expects it back.
     'reason !== "io server disconnect" &&': "/* after a server's disconnect too */",
     # Every event names the reader's time zone. A cookie would not reach a backend on another site.
-    "event.router_data = {": "event.router_data = { time_zone: readerZone(),",
-    "const withRouterData = (": 'import { readerZone } from "$/public/time-zone.js";\nconst withRouterData = (',
+    "event.router_data = {": """event.router_data = {
+      time_zone: localStorage.getItem("time-zone") || Intl.DateTimeFormat().resolvedOptions().timeZone,""",
     # The router shows nothing outside its sub-path. The server cannot redirect: a proxy may have removed the sub-path.
     "const EVENTURL = env.EVENT;": """const EVENTURL = env.EVENT;
 if (typeof window !== "undefined" && !location.pathname.startsWith(import.meta.env.BASE_URL)) {

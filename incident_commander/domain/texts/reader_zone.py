@@ -12,13 +12,23 @@ from zoneinfo import ZoneInfo, available_timezones
 
 _ZONE: ContextVar[tzinfo] = ContextVar("the reader's time zone", default=UTC)
 _NAMES_OF_UTC = ("UTC", "Etc/UTC")
+CURRENT_NAMES = {
+    "America/Godthab": "America/Nuuk",
+    "Asia/Calcutta": "Asia/Kolkata",
+    "Asia/Katmandu": "Asia/Kathmandu",
+    "Asia/Rangoon": "Asia/Yangon",
+    "Asia/Saigon": "Asia/Ho_Chi_Minh",
+    "Europe/Kiev": "Europe/Kyiv",
+}
+"""The current names of the zones that some browsers still report under a former name."""
 
 
 def zone_named(name: object) -> tzinfo:
     """Return the time zone with an IANA name, such as `Asia/Kolkata`. Return UTC for any other value."""
-    if not isinstance(name, str) or name in _NAMES_OF_UTC or name not in _known_names():
+    if not isinstance(name, str) or name in _NAMES_OF_UTC:
         return UTC
-    return ZoneInfo(name)
+    current = CURRENT_NAMES.get(name, name)
+    return ZoneInfo(current) if current in _known_names() else UTC
 
 
 @contextmanager

@@ -121,6 +121,7 @@ class TimeZoneForm(rx.Component):
     library = "$/public/time-zone.js"
     tag = "TimeZoneForm"
 
+    current_names: rx.Var[dict[str, str]]
     on_changed: rx.EventHandler[no_args_event_spec]  # type: ignore[type-arg, valid-type]
 
 

@@ -3,6 +3,7 @@
 import reflex as rx
 
 from ...domain.health import ON_CALL_PATH
+from ...domain.texts.reader_zone import CURRENT_NAMES
 from ..hosting.links import asset_url
 from ..operator import OperatorState
 from ..ops import controls
@@ -101,7 +102,11 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
         dialog(
             "settings", "Settings", *(_menu_item(href, current) for href in _SETTINGS), _time_zone_item(), kind="menu"
         ),
-        dialog("time-zone", "Time zone", TimeZoneForm.create(on_changed=OperatorState.reconnect)),
+        dialog(
+            "time-zone",
+            "Time zone",
+            TimeZoneForm.create(current_names=CURRENT_NAMES, on_changed=OperatorState.reconnect),
+        ),
         controls.kill_switch(),
         operator(),
         toasts(),
