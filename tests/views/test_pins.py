@@ -25,6 +25,8 @@ LOG = LogItem(
     id="log",
     service="cart",
     began=NOW - timedelta(minutes=10),
+    about="payroll",
+    meaning="payroll refuses connections",
     level="ERROR",
     template="<*>",
     trend="new",
@@ -127,6 +129,12 @@ async def test_people_pin_see_and_unpin_only_the_items_of_their_own_services(car
         await cart.run("pin", hidden)
         await cart.run("unpin", hidden, ("cart",))
     await cart.run("pin", "log", ("cart",))
+    await cart.run("unpin", "log", ("cart",))
+    await cart.run("pin", "log")
+    await store_summary(cart.database, cart.incident, summary())
+    linked = (await cart.tab("investigate", ("cart",), item="log")).investigate
+    assert linked.focused == "log"
+    assert "payroll" not in linked.model_dump_json().lower()
 
     assert [row.item for row in await cart.pins()] == ["deploy", "provider", "log"]
     assert [row.item for row in await cart.pins(("cart",))] == ["log"]

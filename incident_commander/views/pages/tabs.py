@@ -19,6 +19,7 @@ from ..pins import summary_with_pin, timeline_with_pins
 from .address import Address
 from .incident import tab_view
 from .incident_data import IncidentData
+from .summaries import summary_within
 
 _PINNED_COPY = "The linked item is shown as it was when it was pinned. The latest data no longer contains it."
 
@@ -41,8 +42,10 @@ def _investigate(data: IncidentData, stored: TelemetrySummary, address: Address,
     elif any(each.service == citation.service for each in stored.items):
         parameters.setdefault("service", citation.service)
     summary = summary_with_pin(stored, pins, address.get("item"))
+    if summary is not stored:  # the copy may name services that only the person who pinned it could read
+        summary = summary_within(summary, data.record.incident, address.within)
     tab = investigate_view(replace(data, summary=summary), replace(address, parameters=tuple(parameters.items())))
-    if summary is not stored:
+    if summary is not stored and tab.focused:
         tab = tab.updated({"notices": (*tab.notices, _PINNED_COPY)})
     work = model_work(data.record, utc_now())
     return OpsView(investigate=tab, citation=citation, model_work=work, source_query=source_query_view(data, address))
