@@ -1,7 +1,7 @@
 """Shows the decision and the response for an incident: votes, plans, action, checks and updates."""
 
 from collections import Counter
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Literal
 
 from ..actions.catalogue import load_catalogue
@@ -19,7 +19,8 @@ from ..domain.texts.reader_zone import local, local_date_time, local_time
 from ..domain.texts.stored_reasons import current_wording
 from ..response.authorisation import no_cure
 from ..response.observe import NO_TELEMETRY, lacked_telemetry
-from .local_times import Verbatim
+from .local_times import Verbatim, local_text
+from .timeline import written_by_people
 
 VOTE_STATES = ("for", "other", "abstained", "rejected", "missing")
 """The states that a vote can have, in display order from left to right."""
@@ -374,10 +375,11 @@ def _check(check: Check, outcome: CheckOutcome | None) -> CheckRow:
 
 def update_rows(record: IncidentRecord) -> tuple[UpdateRow, ...]:
     """Return the updates sent to people, newest first."""
-    return tuple(_update(event) for event in reversed(record.of_kind("update.published")))
+    written = [each for event in record.events for each in written_by_people(event)]
+    return tuple(_update(event, written) for event in reversed(record.of_kind("update.published")))
 
 
-def _update(event: Event) -> UpdateRow:
+def _update(event: Event, written_by_others: Sequence[str]) -> UpdateRow:
     update = Update.model_validate(event.payload)
     parts = [f"Sent to {', '.join(update.delivered_to)}"] if update.delivered_to else []
     if update.failures:
@@ -386,7 +388,7 @@ def _update(event: Event) -> UpdateRow:
         at=local_time(event.occurred_at),
         audience=text.sentence(update.audience),
         subject=update.subject,
-        body=update.body,
+        body=local_text(update.body, event.occurred_at, written_by_others),
         delivered=". ".join(parts) or "Not sent, because no notification channel is set up",
         failed=bool(update.failures),
     )

@@ -20,7 +20,8 @@ def test_the_browsers_zone_applies_until_the_reader_chooses_another(server: Serv
 
     with browser.new_context(viewport={"width": 390, "height": 844}, timezone_id="Asia/Tokyo") as context:
         page, other_tab = context.new_page(), context.new_page()
-        other_tab.goto(f"{server.url}/transparency")
+        other_tab.goto(f"{server.url}/demo")
+        expect(other_tab.get_by_role("main")).to_contain_text(" JST")
         page.goto(f"{server.url}/ops/incidents/{outcome['incident_id']}")
         expect(page.get_by_role("main")).to_contain_text(start_in("Asia/Tokyo"))
 
@@ -35,6 +36,7 @@ def test_the_browsers_zone_applies_until_the_reader_chooses_another(server: Serv
         expect(page.get_by_role("main")).to_contain_text(start_in("Asia/Kolkata"))
         expect(page.get_by_role("main")).not_to_contain_text("JST")
         expect(other_tab.get_by_role("contentinfo")).to_contain_text("Time zone: Asia/Kolkata")
+        expect(other_tab.get_by_role("main")).to_contain_text(" IST")
 
         page.reload()
         expect(page.get_by_role("main")).to_contain_text(start_in("Asia/Kolkata"))

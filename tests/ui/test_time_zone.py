@@ -7,6 +7,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
+from incident_commander.domain.base import utc_now
 from incident_commander.domain.texts.reader_zone import reader_zone, reading_in
 from incident_commander.paging.schedules.wording import time_text
 from incident_commander.paging.silences import silences
@@ -14,13 +15,15 @@ from incident_commander.ui import services
 from incident_commander.ui.live import Broadcaster
 from incident_commander.ui.on_call.times import in_reader_zone
 from incident_commander.ui.operator import act
-from incident_commander.views.pages.address import Address
+from incident_commander.views.local_times import with_local_times
+from incident_commander.views.pages.address import TABS, Address
 from incident_commander.views.pages.reading import Pages
 from tests.access.team import team_in
 from tests.running import REPOSITORY
 from tests.ui.doubles import RecordedSockets
 from tests.ui.test_confirmations import run, signed_in
 from tests.ui.test_operator import Session
+from tests.views.pages.test_handling import alert, fire
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:DeprecationWarning")
 
@@ -53,6 +56,16 @@ async def test_readers_in_two_zones_get_their_own_times_and_the_same_words_of_pe
         assert f"Snoozed until {until.astimezone(zone):%Y-%m-%d %H:%M:%S} {name}" in json.dumps(browser)
         assert browser["kill_switch"]["at"].endswith(name)
         assert json.dumps(browser).count(WRITTEN) == 2
+
+
+async def test_an_alerts_own_words_are_shown_unchanged_on_every_tab(team):
+    incident = await fire(team, alert("Slow", "shop", annotations={"summary": WRITTEN}))
+    pages = Pages(team.commander.operations, None)
+    with reading_in(KOLKATA):
+        views = [await pages.page(Address("incident", incident, tab)) for tab in TABS["incident"]]
+        shown = str(with_local_times([*views, await pages.page(Address("list")), await pages.dashboard()], utc_now()))
+    assert WRITTEN in shown
+    assert "deployed at 19:33" not in shown
 
 
 async def test_a_maintenance_window_is_typed_and_confirmed_in_the_readers_zone_and_stored_in_utc(team):

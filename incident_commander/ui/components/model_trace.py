@@ -52,6 +52,7 @@ def suggestion(row: SuggestionRow, *controls: rx.Component, page: str = "") -> r
                 title,
                 rx.cond(row.explanation != "", rx.el.p(row.explanation)),
                 cited(row.cited, page),
+                rx.cond(row.cited, models_zone()),
                 rx.cond(row.check_next != "", rx.el.p(rx.el.strong("Check next (not verified): "), row.check_next)),
             ),
             rx.el.p(*title, class_name="row-line"),
@@ -64,7 +65,6 @@ def _investigation(row: TraceRow, page: str) -> rx.Component:
     return rx.el.li(
         rx.el.h3(row.title, " ", rx.cond(row.running, chip("Running", "open", "status"))),
         rx.el.p(row.outcome),
-        models_zone(),
         rx.el.p(
             rx.cond(row.model != "", rx.el.code(row.model)),
             rx.cond(row.source != "", provenance(row.kind, row.source)),
@@ -84,7 +84,9 @@ def _investigation(row: TraceRow, page: str) -> rx.Component:
                 class_name="model-conclusion",
             ),
         ),
-        expandable("Show the steps", rx.foreach(row.examined, lambda examined: _examined(examined, page))),
+        expandable(
+            "Show the steps", models_zone(), rx.foreach(row.examined, lambda examined: _examined(examined, page))
+        ),
         key=row.title,
     )
 

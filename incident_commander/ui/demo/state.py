@@ -10,6 +10,7 @@ from ...domain.base import Value
 from ...replay.recording import AssumedFigure, Recording, UnreadableRecording
 from ...sandbox import load_scenarios
 from ...sandbox.assumptions import may_be_chosen
+from ...views.local_times import with_local_times
 from ..components.seed import SeedState, any_seed
 from ..following import Presence, ThrottledProgress
 from ..services import NotRunning, recordings
@@ -116,6 +117,8 @@ class DemoState(SeedState, rx.State):
                 self._begin(scenario, int(self.seed) if address.case is None else address.case, address.at_seconds)
                 await self._show(None, "none")
                 return DemoState.run_linked
+        else:
+            await self._recompute_cost()  # the viewer may have chosen another time zone
         await self._go_to(address.at_seconds)
         return None
 
@@ -279,7 +282,8 @@ class DemoState(SeedState, rx.State):
 
     def _price(self, recording: Recording, origin: Origin) -> None:
         self._played = Played(recording, in_force(self._defaults(recording), self._chosen))
-        self.view = demo_view(self._played, origin, self._chosen.get(INCIDENTS))
+        view = demo_view(self._played, origin, self._chosen.get(INCIDENTS))
+        self.view = with_local_times(view, recording.courses.start)
         self.company = company(recording, self._chosen)
         self.standing = standing(self._played, self._chosen)
 

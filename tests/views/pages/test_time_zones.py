@@ -25,6 +25,7 @@ CONVERTED_BY_THEIR_VIEW = {
     "TimelineRow.title",
     "TimelineRow.detail",
     "PostmortemView.html",
+    "UpdateRow.body",
     "PostmortemView.html_after",
 }
 DEFINED_IN_UTC = {"BudgetView.name", "BarPlot.title", "PeriodView.text"}
