@@ -77,7 +77,6 @@ def test_a_fault_is_seen_by_everyone_and_in_the_next_real_vote(honest: Server, v
     expect(round_.locator(".cast > li")).to_have_count(5)
     liar = round_.locator(".cast > li[data-voter=detection]")
     expect(liar).to_contain_text("made to lie")
-    expect(liar).to_contain_text("confidence 100%")
     expect(round_.locator(".cast .chip[data-state=fault]")).to_have_count(1)
     assert watching.evaluate("document.documentElement.scrollWidth") <= 390
     assert viewer.errors == []

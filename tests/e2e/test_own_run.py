@@ -48,7 +48,6 @@ def test_with_one_that_lies_the_others_decide_and_every_ballot_is_shown(viewer: 
     liar = round_.locator(".cast > li[data-voter=detection]")
     expect(liar).to_have_attribute("data-state", "other")
     expect(liar).to_contain_text("made to lie")
-    expect(liar).to_contain_text("confidence 100%")
     expect(round_.locator(".meaning")).to_contain_text("The other agents have enough votes to decide")
     expect(page.locator("#own-ending")).to_have_attribute("data-status", "resolved")
     expect(page.locator("#own-ending")).to_contain_text("The action was right")

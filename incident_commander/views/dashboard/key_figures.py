@@ -68,27 +68,41 @@ async def key_figures(
     rows = trend_rows(trend, practice=practice, at=now)
     counted = trend.results.practice if practice else trend.results.live
     has_data = counted.incidents > (counted.open if practice else 0)
-    earlier, found = {each.key: each for each in shown if each.value and each.practice == practice}, []
-    for key, (name, definition) in LABELS.items():
-        source, label, kind = _mttr(counted.figures) if key == "mttr" else (key, name, "outage")
-        row = rows[source]
-        figure = KeyFigure(key=key, label=label, note=definition, meaning=row.note, practice=practice and has_data)
-        if key == "prevented" and (scored := risk_rows(trend_rows(trend))):
-            count, share = scored
-            note = f"Without action, {share.text} came true" if share.known else "Outages forecast and fixed in time"
-            figure = KeyFigure(key=key, label=label, value=f"{count.text} (estimated)", note=note, meaning=count.note)
-        elif key == "prevented" and within is not None:
-            figure = figure.updated({"note": "Not counted for single services", "meaning": ""})
-        elif row.measuring:
-            figure = earlier.get(key) or figure.updated({"note": row.note})
-        elif has_data and row.known:
-            incidents = text.counted(counted.figures[source].sample_size, kind)
-            note = _note(key, row, incidents, _undetected(counted.figures) if practice and key == "mttr" else "")
-            figure = figure.updated({"value": row.text, "note": note, "tone": row.tone, "days": _bars(row.history)})
-        elif has_data and not practice:
-            figure = figure.updated({"note": _WITHOUT_DATA.get(key, row.note.removesuffix("."))})
-        found.append(figure)
-    return tuple(found)
+    found = {key: _key_figure(key, rows, counted.figures, practice=practice, has_data=has_data) for key in LABELS}
+    for each in shown:
+        if each.value and each.practice == practice and rows[each.key].measuring:
+            found[each.key] = each
+    if scored := risk_rows(trend_rows(trend)):
+        found["prevented"] = _prevented(*scored)
+    elif within is not None:
+        found["prevented"] = KeyFigure(
+            key="prevented", label=LABELS["prevented"][0], note="Not counted for single services"
+        )
+    return tuple(found.values())
+
+
+def _key_figure(
+    key: str, rows: Mapping[str, TrendRow], figures: Mapping[str, Figure], *, practice: bool, has_data: bool
+) -> KeyFigure:
+    name, definition = LABELS[key]
+    source, label, kind = _mttr(figures) if key == "mttr" else (key, name, "outage")
+    row = rows[source]
+    figure = KeyFigure(key=key, label=label, note=definition, meaning=row.note, practice=practice and has_data)
+    if row.measuring:
+        return figure.updated({"note": row.note})
+    if has_data and row.known:
+        incidents = text.counted(figures[source].sample_size, kind)
+        note = _note(key, row, incidents, _undetected(figures) if practice and key == "mttr" else "")
+        return figure.updated({"value": row.text, "note": note, "tone": row.tone, "days": _bars(row.history)})
+    if has_data and not practice:
+        return figure.updated({"note": _WITHOUT_DATA.get(key, row.note.removesuffix("."))})
+    return figure
+
+
+def _prevented(count: TrendRow, share: TrendRow) -> KeyFigure:
+    note = f"Without action, {share.text} came true" if share.known else "Outages forecast and fixed in time"
+    label, _ = LABELS["prevented"]
+    return KeyFigure(key="prevented", label=label, value=f"{count.text} (estimated)", note=note, meaning=count.note)
 
 
 def _mttr(figures: Mapping[str, Figure]) -> tuple[str, str, str]:
