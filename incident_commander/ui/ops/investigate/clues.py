@@ -3,9 +3,9 @@
 import reflex as rx
 
 from ....views.investigate.clues import ClueRow
-from ...components.panels import panel
+from ...components.panels import folded_panel, panel
 from ..state import LiveState
-from .browser import Wrappable
+from .browser import FirstTab, Wrappable
 from .links import selection_link
 
 
@@ -15,9 +15,12 @@ def clues() -> rx.Component:
 
 
 def clues_panel() -> rx.Component:
-    """Render the clues for the Now tab."""
+    """Render the clues for the Now tab. They are folded if the cause is known."""
     link = rx.el.a("Investigate", href="?tab=investigate", class_name="quiet-button")
-    return panel("Clues", clues(), name="clues", aside=link)
+    unfolded = panel("Clues", clues(), name="clues", aside=link)
+    return FirstTab.create(
+        unfolded, folded_panel("Clues", clues(), link, name="clues"), precedence=LiveState.precedence
+    )
 
 
 def _clue(clue: ClueRow) -> rx.Component:
