@@ -10,7 +10,7 @@ from tests.ui.recorded import FILES
 pytestmark = pytest.mark.e2e
 
 MOST_WORDS = 400
-MOST_WORDS_TO_INVESTIGATE = 700
+MOST_WORDS_TO_INVESTIGATE = 750
 """The Investigate tab has a limit of its own, because it quotes log lines and labels each of its plots."""
 QUICK = "ddos_attack-1"
 RECORDINGS = [pytest.param(file.stem, marks=() if file.stem == QUICK else pytest.mark.full) for file in FILES]

@@ -151,7 +151,7 @@ def _topology() -> rx.Component:
             rx.el.ol(rx.foreach(graph.path, graph_node), class_name="graph-path"),
             rx.cond(graph.hidden > 0, muted(graph.hidden, " more affected services are not shown.")),
             name="topology",
-            aside=rx.el.span("Each service is listed before its dependencies", class_name="muted"),
+            aside=rx.el.span("Callers first", class_name="muted"),
         ),
     )
 
