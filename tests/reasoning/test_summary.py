@@ -40,6 +40,13 @@ def test_a_changed_metric_has_its_levels_and_the_time_at_which_it_began():
     assert max(item.trace.values) >= 0.39
 
 
+def test_metrics_of_unknown_meaning_are_dated_by_their_own_steps():
+    early, late = series(DATABASE, "spindles", [4] * 39 + [90] * 41), series(DATABASE, "turns", [4] * 43 + [90] * 37)
+    summary = summarise(replace(SEEN, discovered=(late, early)), ALERTING, None)
+    began = {each.name: (each.began - BROKE).total_seconds() for each in of_kind(summary, "metric") if each.weight}
+    assert (began["spindles"], began["turns"]) == (-15, 45)
+
+
 def test_a_log_pattern_has_its_counts_and_real_lines():
     (item,) = (each for each in of_kind(SUMMARY, "log") if each.service == GATEWAY)
     assert (item.trend, item.since, sum(item.counts.values)) == ("new", 20, 20)

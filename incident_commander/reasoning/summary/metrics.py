@@ -96,7 +96,27 @@ def _changed_item(
     if item is None:
         return None
     explanation = explained_by(observed, masks) if observed and not change.is_minor else {}
-    return item.updated({**explanation, "began": from_epoch(change.since), "weight": _weight(change, observed)})
+    return item.updated({**explanation, "began": _began(change, onset), "weight": _weight(change, observed)})
+
+
+def _began(change: MetricChange, onset: datetime) -> datetime:
+    """Return when a change began.
+
+    A change that was found by comparing the levels before and since the onset has no time of its own. It is dated at
+    the first sample of the run that is closer to the new level than to the old one.
+    """
+    times, values = clean(change.series.timestamps, change.series.values)
+    split = int(times.searchsorted(onset.timestamp()))
+    if change.since != onset.timestamp() or not 0 < split < times.size:
+        return from_epoch(change.since)
+    usual, now = np.median(values[:split]), np.median(_later_half(values[split:]))
+    has_moved = np.abs(values - now) < np.abs(values - usual)
+    if not has_moved[split:].any():
+        return onset
+    first = split + int(has_moved[split:].argmax())
+    while first > 0 and has_moved[first - 1]:
+        first -= 1
+    return from_epoch(float(times[first]))
 
 
 def _weight(change: MetricChange, observed: Observation | None) -> float:
