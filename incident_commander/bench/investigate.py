@@ -93,7 +93,7 @@ async def _on_server(
         first_page = await paged - began
     await database.close()
     return incident, [
-        figure("alert to first page", "value", [first_page], "s", None, "it waits for the investigation"),
+        figure("alert to first page", "value", [first_page], "s"),
         figure("alert to diagnosis", "value", [diagnosed - began], "s"),
         figure("diagnosis to summary", "value", [summarised - diagnosed], "s", None, _size(summary)),
         figure("a test page on the idle server", "median", idle, "ms"),

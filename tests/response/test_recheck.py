@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from types import SimpleNamespace
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from dbos import DBOS
@@ -22,6 +22,7 @@ from incident_commander.response import follow_up, lifecycle, stages
 from incident_commander.response.last_check import last_check
 from incident_commander.response.snapshots import load_snapshot
 from incident_commander.response.stage_context import load_record
+from incident_commander.response.summaries.summariser import Summariser
 from incident_commander.response.voting import VotersHere
 from incident_commander.telemetry.sources import Sources
 from incident_commander.views.pages.incident import tab_view
@@ -174,6 +175,7 @@ async def test_an_unchanged_incident_gets_no_new_diagnosis_or_workflow_but_new_p
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, shop: Shop
 ) -> None:
     watched = Watched(monkeypatch, shop)
+    monkeypatch.setattr(Summariser, "request", summarise := Mock())
     async with watched.served(sqlite_home(tmp_path)):
         await watched.open()
         watched.shop = replace(shop, broken={key: value * 1.01 for key, value in shop.broken.items()})
@@ -187,6 +189,7 @@ async def test_an_unchanged_incident_gets_no_new_diagnosis_or_workflow_but_new_p
             checked = await last_check(unit, watched.id)
     assert page(watched, record, "now", checked.at).answers.checked.endswith(f"{checked.at:%b %H:%M} UTC")
     assert checked.at > datetime.now(UTC) + timedelta(minutes=60)
+    assert summarise.call_count == 3  # after the diagnosis and after each check
 
 
 async def test_whatever_could_change_the_decision_leads_to_a_full_investigation(
