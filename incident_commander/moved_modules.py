@@ -296,6 +296,10 @@ RENAMED = {
     "paging.schedules.shifts": {"Reading": "CalendarShifts"},
     "reasoning.ai_services": {"Wanted": "AiSettings", "Faculties": "AiServices"},
     "reasoning.answer_cache": {"Kept": "AnswerCache"},
+    "reasoning.investigation": {
+        "StrandsInvestigator": "reasoning.investigation.text_telemetry.StrandsInvestigator",
+        "load_strands": "reasoning.investigation.conversation.load_strands",
+    },
     "reasoning.investigation.investigator": {
         "StrandsInvestigator": "reasoning.investigation.text_telemetry.StrandsInvestigator"
     },

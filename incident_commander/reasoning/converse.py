@@ -22,6 +22,7 @@ from .models import Model, Models, ModelTask
 from .prompts import Prompt
 from .reasoner import Candidate, Counted, Reply, Unusable
 from .router import Choice, Latencies, ordered
+from .schemas import inlined
 
 A = TypeVar("A", bound=BaseModel)
 T = TypeVar("T")
@@ -225,23 +226,6 @@ def _adapted(dialect: Dialect, error: AwsError, request: TurnRequest) -> Dialect
     if other is None:
         raise error
     return other
-
-
-def inlined(schema: JsonObject) -> JsonObject:
-    """Return a JSON schema without references, which some models ignore, and without titles, which cost tokens."""
-    definitions = TypeAdapter(JsonObject).validate_python(schema.get("$defs", {}))
-
-    def plain(part: JsonValue) -> JsonValue:
-        if isinstance(part, list):
-            return [plain(each) for each in part]
-        if not isinstance(part, dict):
-            return part
-        if "$ref" in part:
-            return plain(definitions[str(part["$ref"]).removeprefix("#/$defs/")])
-        kept = {name: plain(each) for name, each in part.items() if name != "$defs"}
-        return {name: each for name, each in kept.items() if name != "title" or not isinstance(each, str)}
-
-    return TypeAdapter(JsonObject).validate_python(plain(schema))
 
 
 class _ToolUse(Camel):

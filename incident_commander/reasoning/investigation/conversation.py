@@ -17,12 +17,13 @@ from ...domain.model_investigation import Step
 from ...domain.reasoning import Answered, Asked
 from ...domain.texts.wording import as_sentence, paragraph
 from ..chat import ANSWER, TOO_LITTLE_ROOM, Chat, Turn, TurnRequest
-from ..converse import inlined, with_texts
+from ..converse import with_texts
 from ..costs.budget import is_too_large
 from ..endpoints.reasoning_blocks import without_reasoning
 from ..masking import Masks
 from ..models import ModelTask
 from ..prompts import instructions
+from ..schemas import inlined
 from .allowance import Allowance as Allowance
 from .citations import Checked, Section, Shown, printable
 from .sizing import LEAST_OPENING_BYTES, MOST_OPENING_BYTES, MOST_RESULT_BYTES, Sizing, size_in_bytes

@@ -7,7 +7,7 @@ from typing import Self, TypeVar
 from pydantic import BaseModel, JsonValue, ValidationError
 
 from ...domain.base import JsonObject
-from ..converse import inlined
+from ..schemas import inlined
 from .citations import Section
 from .sizing import MOST_RESULT_BYTES
 

@@ -9,10 +9,10 @@ from incident_commander.domain.breaker import Breaker
 from incident_commander.domain.model_investigation import ModelInvestigation
 from incident_commander.domain.reasoning import Asked
 from incident_commander.reasoning.chat import MeteredChat
-from incident_commander.reasoning.investigation import StrandsInvestigator
 from incident_commander.reasoning.investigation.citations import Section
 from incident_commander.reasoning.investigation.conversation import MOST_ATTEMPTS, MOST_TURNS
 from incident_commander.reasoning.investigation.investigator import Investigator
+from incident_commander.reasoning.investigation.text_telemetry import StrandsInvestigator
 from incident_commander.reasoning.investigation.tools import Tool
 from incident_commander.store import Database
 
