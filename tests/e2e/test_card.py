@@ -110,6 +110,10 @@ def test_one_tap_acknowledges_and_three_approve_without_typing(browser, axe, tmp
         expect(page.locator("main")).to_be_in_viewport(ratio=1)
         expect(page.locator("figure svg")).to_be_visible()
         assert record().incident.taken_by == ""
+        page.evaluate("localStorage.setItem('time-zone', 'Asia/Kathmandu')")
+        page.reload()
+        in_nepal = record().began_at.astimezone(ZoneInfo("Asia/Kathmandu"))
+        expect(page.locator("main")).to_contain_text(f"Critical since {in_nepal:%H:%M} UTC+5:45")
         if width == 1440:
             page.get_by_role("button", name="Acknowledge as ana").click()
             expect(page.get_by_role("status")).to_have_text("You have acknowledged this incident.")
