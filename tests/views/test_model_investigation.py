@@ -146,7 +146,7 @@ def test_agreement_is_one_sentence():
     assert row.title == "The model agrees with the agents: an exhausted connection pool in orders-db."
     assert (row.explanation, row.cited) == ("", ())
     card = diagnosis_card(agent_cards([shown]))
-    assert (card.confidence, card.steps) == ("86%", ("The model agrees.",))
+    assert (card.confidence, card.steps) == ("86% sure of the cause", ("The model agrees.",))
 
 
 def test_a_suggestion_lasts_until_a_later_investigation_answers_or_the_incident_is_reopened():
