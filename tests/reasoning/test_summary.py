@@ -70,6 +70,24 @@ def test_an_error_that_blames_a_dependency_is_a_clue_about_that_dependency():
     assert (first.service, first.about, first.meaning) == (CHECKOUT, DATABASE, f"{DATABASE} is down or not listening")
 
 
+def test_a_service_whose_whole_log_stopped_is_a_clue_even_if_it_stopped_after_the_onset():
+    def lines(service, until_seconds):
+        seconds = range(-1800, until_seconds, 10)
+        return [LogRecord(BROKE + timedelta(seconds=each), service, "INFO", "job done") for each in seconds]
+
+    end = int((SEEN.window.end - BROKE).total_seconds())
+    summary = summarise(replace(SEEN, logs=(*lines(DATABASE, 30), *lines(CHECKOUT, end))), ALERTING, None)
+    first = summary.item(summary.clues[0])
+    assert (first.trend, first.meaning) == ("stopped", f"{DATABASE} has stopped writing to its log")
+    assert [each.trend for each in of_kind(summary, "log") if each.service == CHECKOUT] == ["usual"]
+
+
+def test_a_restart_that_only_the_log_reports_is_an_event():
+    logs = (*SEEN.logs, LogRecord(BROKE, CHECKOUT, "INFO", "Listening on 0.0.0.0:8080"))
+    (event,) = of_kind(summarise(replace(SEEN, logs=logs), ALERTING, None), "event")
+    assert (event.service, event.event, event.began) == (CHECKOUT, "restart", BROKE)
+
+
 def test_a_deployment_before_the_onset_outranks_one_that_came_later():
     changes = (deploy(GATEWAY, BROKE + timedelta(minutes=6), "late"), deploy(CHECKOUT, BROKE, "in time", "b1"))
     summary = summarise(replace(SEEN, changes=changes), ALERTING, None)

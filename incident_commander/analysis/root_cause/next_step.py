@@ -57,7 +57,7 @@ def _missing_proof(top: Hypothesis, confidence: Confidence, context: CauseContex
     if top.defect or not reading.alerted or confidence.false_alarm:
         return ""
     if proof.is_observed and not proof.is_link_proven:
-        return f"Check whether {min(reading.alerted)} depends on {top.service}, because that was not observed."
+        return f"Check whether {min(reading.alerted)} depends on {top.service}. No calls between them were seen."
     may_be_waiting = top.fault in WAITING_FAULTS - {"unknown", "service_down"} and not proof.is_observed
     if may_be_waiting and not reading.components.are_calls_known(top.service):
         return f"{top.service} may be waiting for an unknown dependency, so list its calls in the topology file."

@@ -15,7 +15,7 @@ from ..investigation.overview import is_routine
 from ..masking import Masks
 from .links import change_link
 from .texts import shown
-from .weights import CHANGE_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT
+from .weights import CHANGE_WEIGHT, RESTART_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT
 
 MAX_EVENTS = 60
 _FADE_SECONDS = 1200.0
@@ -68,19 +68,20 @@ def _on_hosts(reading: IncidentReading, onset: datetime, masks: Masks) -> Iterat
 
 
 def _restarts(reading: IncidentReading, onset: datetime) -> Iterator[EventItem]:
-    """Yield the last restart of each service that a start time, an uptime or a count of restarts shows."""
+    """Yield a restart of each service whose log reports one, or whose start time, uptime or restart count shows one."""
     times: dict[ServiceName, datetime] = {}
-    for each in reading.observations:
-        if each.kind == "changed" and each.series is not None and (at := started_at(each.series)) is not None:
-            times.setdefault(each.about, from_epoch(at))
+    for each in (each for each in reading.observations if each.kind == "changed"):
+        seconds = each.since if each.series is None else started_at(each.series)
+        if seconds is not None and each.signal != "host":
+            times.setdefault(each.about, from_epoch(seconds))
     for service, at in times.items():
         yield EventItem(
             id=item_id("restart", service, f"{at:%Y-%m-%d %H:%M}"),
             service=service,
             began=at,
-            weight=_faded(CHANGE_WEIGHT, at, onset),
+            weight=_faded(RESTART_WEIGHT, at, onset),
             event="restart",
-            text=f"A process of {service} started or restarted",
+            text=f"{service} started, restarted or reloaded its configuration",
         )
 
 

@@ -1,20 +1,24 @@
 """Turns log lines into the items of a summary."""
 
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
+from itertools import pairwise
 
 import numpy as np
 
 from ...analysis.observations import Observation
+from ...domain.base import ServiceName
 from ...domain.telemetry import LogRecord, LogSummary, MetricTrace, Observations, Window
 from ...domain.telemetry_summary import LogItem, LogLine, LogTrend, item_id
 from ...domain.texts.secret_patterns import redacted
-from ..investigation.log_groups import LogGroup, log_groups, text_of
+from ..investigation.log_groups import MIN_QUIET, LogGroup, log_groups, text_of
 from ..investigation.telemetry_tools import in_turns
 from ..masking import Masks
 from .links import lines_link
 from .texts import shown
-from .weights import ERROR_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT, explained_by
+from .weights import ERROR_WEIGHT, ROUTINE_WEIGHT, SILENCE_WEIGHT, SLIGHT_WEIGHT, explained_by
 
 MAX_PATTERNS = 150
 MAX_LINES, MAX_USUAL_LINES = 6, 3
@@ -25,6 +29,39 @@ _FAIR_SHARE = 5
 _MUCH_MORE = 2
 _FULL_WEIGHT_LINES = 5
 """A pattern with fewer lines since the onset has a lower weight, because healthy systems write stray lines too."""
+_MIN_REGULAR_LINES, _SILENCE_FACTOR = 8, 3
+"""A pattern with this many lines has stopped if the silence after it is this many times its longest earlier pause."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Pattern:
+    """Similar lines, and what is known about them.
+
+    Attributes:
+        observed: The diagnosis's observation that quotes one of the lines.
+        is_silence: Whether the pattern represents a service whose whole log has stopped.
+    """
+
+    group: LogGroup
+    observed: Observation | None
+    has_stopped: bool
+    is_silence: bool = False
+
+    @property
+    def trend(self) -> LogTrend:
+        if self.group.has_risen or self.observed is not None:
+            return "rising" if self.group.usual and self.group.since else "new"
+        return "stopped" if self.has_stopped else "usual"
+
+    @property
+    def weight(self) -> float:
+        strength = min(1.0, self.observed.strength) if self.observed else 0.0
+        if self.group.has_risen:
+            full = ERROR_WEIGHT if self.group.is_bad else ROUTINE_WEIGHT
+            return max(strength, full * min(1.0, self.group.since / _FULL_WEIGHT_LINES), SLIGHT_WEIGHT)
+        if self.is_silence:
+            return max(strength, SILENCE_WEIGHT)
+        return max(strength, ROUTINE_WEIGHT) if self.has_stopped else strength
 
 
 def log_items(
@@ -42,10 +79,10 @@ def log_items(
     masks = masks or Masks()
     groups = log_groups(seen, onset, is_wanted)
     quoting = [each for each in observations if each.message]
-    explained = [(group, _observation_of(group, quoting)) for group in groups]
-    explained.sort(key=lambda each: -_weight(*each))
-    chosen = in_turns(explained, lambda each: each[0].service, _FAIR_SHARE)[:MAX_PATTERNS]
-    return [_item(group, observed, seen.window, masks) for group, observed in chosen]
+    patterns = [_Pattern(each, _observation_of(each, quoting), _has_stopped(each, seen.window.end)) for each in groups]
+    patterns = sorted(_with_silences(patterns), key=lambda each: -each.weight)
+    chosen = in_turns(patterns, lambda each: each.group.service, _FAIR_SHARE)[:MAX_PATTERNS]
+    return [_item(each, seen.window, masks) for each in chosen]
 
 
 def counted_by_source(summaries: Sequence[LogSummary], masks: Masks) -> Iterator[LogItem]:
@@ -79,8 +116,36 @@ def _is_quoted(line: LogRecord, observed: Observation) -> bool:
     return observed.message == line.message or observed.message.startswith(f"{line.message}: ")
 
 
-def _item(group: LogGroup, observed: Observation | None, window: Window, masks: Masks) -> LogItem:
-    last, trend, weight = group.lines[-1], _trend(group, observed), _weight(group, observed)
+def _has_stopped(group: LogGroup, end: datetime) -> bool:
+    """Return whether regular lines have stopped, at the onset or since. A pause in a sample proves nothing."""
+    if group.has_stopped:
+        return True
+    if not (group.was_regular and group.since) or group.is_sampled or len(group.lines) < _MIN_REGULAR_LINES:
+        return False
+    longest_pause = max(later.at - earlier.at for earlier, later in pairwise(group.lines))
+    return end - group.lines[-1].at > max(_SILENCE_FACTOR * longest_pause, MIN_QUIET)
+
+
+def _with_silences(patterns: Sequence[_Pattern]) -> list[_Pattern]:
+    """Mark the most frequent pattern of each service that wrote regularly and now writes nothing at all."""
+    last_lines: dict[ServiceName, datetime] = {}
+    stopped: defaultdict[ServiceName, list[_Pattern]] = defaultdict(list)
+    for each in patterns:
+        service, at = each.group.service, each.group.lines[-1].at
+        last_lines[service] = max(at, last_lines.get(service, at))
+        if each.has_stopped and not each.group.is_sampled:
+            stopped[service].append(each)
+    silences = {
+        id(max(own, key=lambda each: len(each.group.lines)))
+        for service, own in stopped.items()
+        if max(each.group.lines[-1].at for each in own) == last_lines[service]
+    }
+    return [replace(each, is_silence=True) if id(each) in silences else each for each in patterns]
+
+
+def _item(pattern: _Pattern, window: Window, masks: Masks) -> LogItem:
+    group, trend, weight = pattern.group, pattern.trend, pattern.weight
+    last = group.lines[-1]
     examples = _examples(group, MAX_LINES if weight else MAX_USUAL_LINES)
     lines = tuple(LogLine(at=each.at, text=shown(text_of(each), masks)) for each in examples)
     began = {"stopped": last.at, "rising": group.lines[min(group.before, len(group.lines) - 1)].at, "new": group.began}
@@ -101,21 +166,9 @@ def _item(group: LogGroup, observed: Observation | None, window: Window, masks: 
         lines=lines,
         is_sampled=group.is_sampled,
     )
-    return item.updated(explained_by(observed, masks)) if observed else item
-
-
-def _trend(group: LogGroup, observed: Observation | None) -> LogTrend:
-    if group.has_risen or observed is not None:
-        return "rising" if group.usual and group.since else "new"
-    return "stopped" if group.has_stopped else "usual"
-
-
-def _weight(group: LogGroup, observed: Observation | None) -> float:
-    strength = min(1.0, observed.strength) if observed else 0.0
-    if group.has_risen:
-        weight = ERROR_WEIGHT if group.is_bad else ROUTINE_WEIGHT
-        return max(strength, weight * min(1.0, group.since / _FULL_WEIGHT_LINES), SLIGHT_WEIGHT)
-    return max(strength, ROUTINE_WEIGHT) if group.has_stopped else strength
+    if pattern.observed is not None:
+        return item.updated(explained_by(pattern.observed, masks))
+    return item.updated({"meaning": f"{group.service} has stopped writing to its log"}) if pattern.is_silence else item
 
 
 def _examples(group: LogGroup, count: int) -> list[LogRecord]:

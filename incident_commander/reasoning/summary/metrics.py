@@ -10,16 +10,18 @@ from ...analysis.anomalies.deviations import clean
 from ...analysis.downsampling import downsampled
 from ...analysis.observations import Observation
 from ...analysis.root_cause.reading import IncidentReading
+from ...analysis.words import amount
 from ...domain.telemetry import AlertSignal, FloatArray, MetricSeries, MetricTrace, from_epoch
 from ...domain.telemetry_summary import MetricItem, item_id
 from ...domain.texts.secret_patterns import redacted
+from ...domain.texts.wording import date_time
 from ..investigation.changed_metrics import MetricChange, metric_changes
-from ..investigation.metric_lines import family_of, importance_of, is_date, named, value_text
+from ..investigation.metric_lines import epoch_seconds, family_of, importance_of, is_date, named
 from ..investigation.telemetry_tools import in_turns
 from ..masking import Masks
 from .links import series_link
 from .texts import shown
-from .weights import METRIC_WEIGHT, SLIGHT_WEIGHT, explained_by
+from .weights import METRIC_WEIGHT, ROUTINE_WEIGHT, SLIGHT_WEIGHT, explained_by
 
 MAX_ALERTS, MAX_CHANGED, MAX_UNCHANGED = 4, 80, 200
 """How many series of each sort a summary holds. People can load any other series from its source."""
@@ -58,8 +60,7 @@ def metric_item(
         return None
     masks = masks or Masks()
     trace = downsampled(series, points) or _single_sample(series, float(times[0]), float(values[0]))
-    exact = {"metric": shown(series.metric, masks)}
-    rounded = {"values": tuple(map(_rounded, trace.values))}
+    stored = trace.values if _needs_all_digits(values) else tuple(map(_rounded, trace.values))
     is_before = times < onset.timestamp()
     return MetricItem(
         id=item_id("metric", series.service, redacted(named(series))),
@@ -67,7 +68,7 @@ def metric_item(
         source=series.source,
         link=series_link(series),
         name=shown(named(series), masks),
-        trace=trace.updated(exact if _needs_all_digits(values) else exact | rounded),
+        trace=trace.updated({"metric": shown(series.metric, masks), "values": stored}),
         before=_level(values[is_before], series),
         since=_level(_later_half(values[~is_before]), series),
         help=shown(series.help, masks),
@@ -83,6 +84,8 @@ def _alert_item(alert: AlertSignal, began: float | None, onset: datetime, masks:
             "id": item_id("alert", alert.key),
             "service": alert.service or item.service,
             "began": alert.fired_at if began is None else from_epoch(began),
+            "weight": ROUTINE_WEIGHT,
+            "meaning": shown(alert.text.partition("\n")[0], masks).removesuffix("."),
             "alert": shown(alert.name, masks),
             "threshold": alert.threshold,
         }
@@ -95,6 +98,8 @@ def _changed_item(
     item = metric_item(change.series, onset, masks)
     if item is None:
         return None
+    if item.before == item.since:
+        item = item.updated({"since": _extreme(change.series, change.since)})
     explanation = explained_by(observed, masks) if observed and not change.is_minor else {}
     return item.updated({**explanation, "began": _began(change, onset), "weight": _weight(change, observed)})
 
@@ -149,7 +154,7 @@ def _single_sample(series: MetricSeries, at: float, value: float) -> MetricTrace
 
 def _needs_all_digits(values: FloatArray) -> bool:
     """Return whether rounding would flatten a series, because it varies very little in relation to its level."""
-    return 0 < np.ptp(values) < np.abs(values).max() * 10 ** (2 - _SIGNIFICANT_DIGITS)
+    return bool(0 < np.ptp(values) < np.abs(values).max() * 10 ** (2 - _SIGNIFICANT_DIGITS))
 
 
 def _rounded(value: float | None) -> float | None:
@@ -161,8 +166,21 @@ def _later_half(values: FloatArray) -> FloatArray:
     return values[values.size // 2 :]
 
 
+def _extreme(series: MetricSeries, since: float) -> str:
+    """Describe the value farthest from the usual level, for a series whose typical value did not change."""
+    times, values = clean(series.timestamps, series.values)
+    later, usual = values[min(int(times.searchsorted(since)), values.size - 1) :], np.median(values)
+    farthest = later[[np.abs(later - usual).argmax()]]
+    level = _level(farthest, series)
+    if farthest[0] == usual or is_date(series):
+        return level
+    return f"a peak of {level}" if farthest[0] > usual else f"a low of {level}"
+
+
 def _level(values: FloatArray, series: MetricSeries) -> str:
     if not values.size:
         return ""
-    text = value_text(float(np.sort(values)[values.size // 2]), series)
-    return f"{text} UTC" if is_date(series) and ":" in text else text
+    middle = float(np.sort(values)[values.size // 2])
+    if is_date(series) and (seconds := epoch_seconds(series.metric, middle)) is not None:
+        return f"{date_time(from_epoch(seconds))} UTC"
+    return amount(middle, series.unit)

@@ -11,12 +11,16 @@ from .texts import shown
 DEFECT_WEIGHT = 0.6
 CHANGE_WEIGHT = 0.5
 """The weight of a deployment or another change just before the onset."""
+RESTART_WEIGHT = 0.35
+"""The weight of a restart without a known reason, which may be routine or an effect."""
+SILENCE_WEIGHT = 0.4
+"""The weight of a service whose whole log has stopped."""
 ERROR_WEIGHT = 0.25
 """The weight of a warning or an error that is new or rising, and of an operation that fails or is slow."""
 METRIC_WEIGHT = 0.2
 """The weight of the largest possible change in a metric of unknown meaning."""
 ROUTINE_WEIGHT = 0.12
-"""The weight of an ordinary log line that began or stopped, and of an unusual state on a host."""
+"""The weight of an alert's own metric, an ordinary log line that began or stopped, and an unusual state on a host."""
 SLIGHT_WEIGHT = 0.02
 
 

@@ -67,7 +67,7 @@ async def read_instances(
             )
             for each in _oldest_and_newest(several)
         )
-    reason = f"not all instances were compared: at most {MOST_INSTANCES} of a service are, in {MOST_QUERIES} queries"
+    reason = f"not all instances were compared: the limits are {MOST_INSTANCES} per service and {MOST_QUERIES} queries"
     gap = Gap(signal="details", reason=reason, remedy="restrict what is read with IC_PROMETHEUS_MATCH")
     partial = partial_gaps("details", (warning for answer in answers for warning in answer.warnings))
     return Details(instances=tuple(found), gaps=(*partial, gap) if is_cut else partial)
