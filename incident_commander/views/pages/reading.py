@@ -190,11 +190,8 @@ class Pages:
             # Without a whole summary, the diagnosis's list of what else changed says more than the clues.
             has_clues = address.tab == "investigate" or not data.summary.is_partial
             view |= OpsView(clues=clue_rows(data.summary, Selection.of(address)) if has_clues else ())
-        if address.tab == "evidence" and address.within is not None:
-            view |= OpsView(insights=OpsView().insights)  # they quote other incidents
-        elif address.tab == "evidence":
-            usage = None if data.name != incident.id else await operations.usage.of_incident(incident.id)
-            view |= OpsView(insights=insights_view(data.record, usage))
+        if address.tab == "evidence":
+            view |= await self._insights(data, address.within)
         has_pins = address.tab in _TABS_WITH_PINS and data.name == incident.id
         pins = await pins_of(operations.database, incident.id, address.within) if has_pins else ()
         if address.tab == "postmortem":
@@ -206,6 +203,13 @@ class Pages:
         view |= top_view(data, datetime.now(UTC), operations.manual.silence)
         view |= selected_tab(data, address, operations.rule, pins)
         return with_local_times(view, incident.began_at)
+
+    async def _insights(self, data: IncidentData, within: Within) -> OpsView:
+        if within is not None:
+            return OpsView(insights=OpsView().insights)  # they quote other incidents
+        incident = data.record.incident
+        usage = None if data.name != incident.id else await self.operations.usage.of_incident(incident.id)
+        return OpsView(insights=insights_view(data.record, usage))
 
     async def _automation(self, tab: str) -> OpsView:
         operations, now = self.operations, datetime.now(UTC)
