@@ -34,6 +34,8 @@ EventKind = Literal[
     "override.removed",
     "postmortem.edited",
     "report.edited",
+    "pin.added",
+    "pin.removed",
     "investigation.requested",
     "alert.grouped",
     "alert.resent",

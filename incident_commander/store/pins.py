@@ -1,7 +1,7 @@
 """Stores the pins of incidents.
 
-Pins are kept out of the ledger, because notifications, exports, public pages, issues and the input of models are all
-computed from it. A pin therefore reaches only the code that loads it here, for a particular reader.
+A pin's content is kept out of the ledger, because notifications, exports, public pages, issues and the input of models
+are all computed from it. The content therefore reaches only the code that loads it here, for a particular reader.
 """
 
 from collections.abc import Collection, Iterable

@@ -8,6 +8,7 @@ import pytest
 from markdown_it import MarkdownIt
 
 from incident_commander.domain.base import utc_now
+from incident_commander.domain.event import INSTALLATION
 from incident_commander.domain.telemetry import Window
 from incident_commander.domain.telemetry_summary import EventItem, FactItem, LogItem, LogLine, TelemetrySummary
 from incident_commander.domain.texts.reader_zone import reading_in
@@ -144,7 +145,19 @@ async def test_people_pin_see_and_unpin_only_the_items_of_their_own_services(car
     assert "provider reports" not in download
 
 
-async def test_a_pin_reaches_neither_the_ledger_nor_a_visitor_nor_the_public_postmortem(cart):
+async def test_the_ledger_records_who_changed_a_pin_but_not_its_content(cart):
+    for do, by in (("pin", "Ada"), ("pin", "Ben"), ("unpin", "Cy"), ("unpin", "Di")):
+        await cart.run(do, "log", by=by)
+    async with cart.database.read() as unit:
+        events = [each for each in await unit.ledger.of_incident(INSTALLATION) if each.kind.startswith("pin.")]
+    payload = {"incident_id": cart.incident, "item": "log"}
+    assert [(each.kind, each.actor, each.payload) for each in events] == [
+        ("pin.added", "Ada", payload),
+        ("pin.removed", "Cy", payload),
+    ]
+
+
+async def test_a_pin_reaches_neither_the_incidents_events_nor_a_visitor_nor_the_public_postmortem(cart):
     operator, visitor = cart.team.operator, cart.team.visitor()
     (await operator.post(f"{cart.api}/edit", json={"public": True})).raise_for_status()
     ledger = (await operator.get(f"{cart.api}/timeline")).json()

@@ -3,10 +3,11 @@
 from collections.abc import Collection
 
 from ...domain.base import IncidentId
+from ...domain.event import INSTALLATION, EventKind
 from ...domain.pins import Pin
 from ...domain.telemetry_summary import TelemetrySummary
-from ...store import Database
-from ...store.manual_changes import NotPossible
+from ...store import Database, Unit
+from ...store.manual_changes import NotPossible, append
 from ...store.pins import load_pins, save_pins
 
 MAX_PINS = 30
@@ -31,9 +32,12 @@ async def pin(database: Database, incident_id: IncidentId, by: str, summary: Tel
         if len(pins) >= MAX_PINS:
             raise NotPossible(f"an incident can have at most {MAX_PINS} pins; unpin another item first")
         await save_pins(unit, incident_id, (*pins, Pin(item=item, by=by, window=summary.window, onset=summary.onset)))
+        await _record(unit, "pin.added", incident_id, by, item_id)
 
 
-async def unpin(database: Database, incident_id: IncidentId, item_id: str, within: Collection[str] | None) -> None:
+async def unpin(
+    database: Database, incident_id: IncidentId, by: str, item_id: str, within: Collection[str] | None
+) -> None:
     """Remove a pin, if it exists and a reader of the services in `within` may see it. Raises UnknownIncident."""
     async with database.write() as unit:
         await unit.incidents.get(incident_id)
@@ -41,3 +45,9 @@ async def unpin(database: Database, incident_id: IncidentId, item_id: str, withi
         kept = [each for each in pins if each.item.id != item_id or not each.is_readable(within)]
         if len(kept) < len(pins):
             await save_pins(unit, incident_id, kept)
+            await _record(unit, "pin.removed", incident_id, by, item_id)
+
+
+async def _record(unit: Unit, kind: EventKind, incident_id: IncidentId, by: str, item_id: str) -> None:
+    """Record who changed a pin. This is an event of the installation, because an incident's events may be public."""
+    await append(unit, INSTALLATION, kind, by, {"incident_id": incident_id, "item": item_id})

@@ -138,7 +138,7 @@ async def _pin(operations: Operations, key: IncidentId, by: str, form: Form, rea
     """Pin or unpin an item. The form has only its ID, which is looked up in the data that the person may read."""
     database = operations.database
     if form["do"] == "unpin":
-        await pins.unpin(database, key, form["item"], readable)
+        await pins.unpin(database, key, by, form["item"], readable)
         return Done("Removed the pin from the timeline and the postmortem.")
     data = await IncidentData.of_stored(key, database, operations.environments, readable, needs_summary=True)
     assert data.summary is not None
