@@ -179,6 +179,13 @@ class Course(Value):
     # Not serialised when None, so that recordings without this field keep their digest.
     handover: Handover | None = Field(default=None, exclude_if=lambda handover: handover is None)
 
+    def has_impact(self, interval_seconds: float) -> bool:
+        """Return whether at least one request failed or was slow, or anything else with a cost happened.
+
+        A course without any impact lacks `well_at` only if an alert fires in its last minutes.
+        """
+        return any(sum(flow.per_second) * interval_seconds >= 1 for flow in self.flows)
+
 
 class Courses(Value):
     """The customer impact of the same practice run with each of the three responders, in simulated time.

@@ -344,3 +344,10 @@ def test_every_shipped_figure_names_its_source() -> None:
 @pytest.mark.parametrize(("value", "shown"), [(240.0, "240"), (0.005, "0.005"), (5e-05, "0.00005"), (0.0, "0")])
 def test_a_figure_is_written_without_an_exponent(value: float, shown: str) -> None:
     assert written(value) == shown
+
+
+def test_a_run_that_harmed_no_customer_is_not_said_to_have_failed_to_recover() -> None:
+    shown = played(kept("storage_failure-1.json"))
+    end = shown.frame(shown.seconds)
+    assert (end.ours.usd.text, end.nobody.recovery.text) == ("$0", "Did not recover")
+    assert end.ours.recovery.text.startswith("No customer impact")

@@ -31,6 +31,7 @@ def test_every_recording_gives_two_minutes_and_slides_with_its_costs_and_their_b
     assert (moments[0], moments[-1], moments) == (0, 1, sorted(moments))
     slides = deck.slides()
     assert all("ssumed" in each["basis"] or "Simulated" in each["basis"] for each in slides[1:])
+    assert "mid-size company" in next(each["compared"] for each in slides if each["kind"] == "result")
     (comparison,) = (each for each in slides if each["kind"] == "comparison")
     shown = [float(cell.lstrip("$").replace(",", "")) for cell in comparison["rows"][0][1:]]
     scored = recording.record.comparison

@@ -29,6 +29,7 @@ ROWS = {
 }
 """The display label of each field of `Side`."""
 _NO_ALERT = "No alert"
+_ONLY_AN_ALERT = "No customer impact, but an alert fires at the end"
 _AFTER_ALERT: dict[CourseName, str] = {"ours": "Investigating", "human": "Being paged", "nobody": "Nobody acts"}
 
 
@@ -202,7 +203,9 @@ class Played:
     def _recovered(self, name: CourseName, now: float) -> Cell:
         if self.recording.answer.onset is None:
             return self._duration(now, None, "No fault to fix")
-        return self._duration(now, self._since_start(self._courses[name].well_at), "Did not recover")
+        course = self._courses[name]
+        never = "Did not recover" if course.has_impact(self.interval_seconds) else _ONLY_AN_ALERT
+        return self._duration(now, self._since_start(course.well_at), never)
 
     def _resolved(self, name: CourseName, now: float) -> Cell:
         report, times = self.recording.report, self._times

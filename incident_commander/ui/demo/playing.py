@@ -92,7 +92,7 @@ def _step(step: Step) -> rx.Component:
         rx.el.h3(step.name),
         rx.el.div(
             rx.el.p(step.purpose, class_name="muted", data_shown=~reached),
-            rx.foreach(step.updates, _update),
+            rx.foreach(step.updates, lambda update: _update(step, update)),
             class_name="demo-updates",
         ),
         data_step=step.name,
@@ -101,10 +101,12 @@ def _step(step: Step) -> rx.Component:
     )
 
 
-def _update(update: StepUpdate) -> rx.Component:
+def _update(step: Step, update: StepUpdate) -> rx.Component:
+    reasoning = rx.el.a("See the reasoning", href=DemoState.reasoning_href, class_name="demo-reasoning")
+    has_reasoning = (step.name == "Diagnose") & (DemoState.reasoning_href != "")
     return rx.el.div(
         rx.el.span(update.time, class_name="demo-time"),
-        rx.el.p(update.text),
+        rx.el.p(update.text, rx.cond(has_reasoning, rx.fragment(" ", reasoning))),
         rx.cond(update.detail != "", muted(update.detail)),
         rx.cond(update.votes, rx.el.ul(rx.foreach(update.votes, _vote), class_name="demo-votes")),
         data_shown=(update.at <= PlayerState.position) & (update.until > PlayerState.position),

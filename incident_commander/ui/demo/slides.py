@@ -15,6 +15,7 @@ from .frames import ROWS, Played
 from .many_cases import many_cases
 from .narration import Sentence
 from .pace import PLAYBACK_SECONDS
+from .sizes import company
 from .view import COMMANDER, ENGINEER, NOBODY, demo_view
 
 Slide = dict[str, object]
@@ -40,6 +41,8 @@ class Deck:
         self._assumed = at_revenue(as_shipped(recording.assumptions), figures, recording.courses.requests_per_hour)
         self._played = Played(recording, in_force(self._assumed, figures))
         self._view = demo_view(self._played, "recorded", figures.get(INCIDENTS))
+        self._company = company(recording, figures).description
+        self._cost_basis = f"{_MODELLED} Costs are calculated {self._company}."
 
     def slides(self) -> list[Slide]:
         title, *others = self._stills()
@@ -95,7 +98,7 @@ class Deck:
             "usd": [side.usd.text for side in (frame.ours, frame.human, frame.nobody)],
             "ours": _newest(played.ours, seconds, 5),
             "human": _newest(played.human, seconds, 2),
-            "basis": _MODELLED,
+            "basis": self._cost_basis,
         }
 
     def _stills(self) -> list[Slide]:
@@ -103,7 +106,8 @@ class Deck:
         result: Slide = {
             "kind": "result",
             "title": view.ending.title,
-            **view.model_dump(include={"saved", "gain", "compared", "result", "yearly", "ending"}),
+            **view.model_dump(include={"saved", "gain", "result", "yearly", "ending"}),
+            "compared": f"{view.compared} {self._company}",
             "basis": _MODELLED,
         }
         title: Slide = {
@@ -122,7 +126,7 @@ class Deck:
             "kind": "comparison",
             "title": f"Three responses compared over the same {self._view.lasts}",
             "rows": [[name, *(getattr(side, figure).text for side in sides)] for figure, name in ROWS.items()],
-            "basis": _MODELLED,
+            "basis": self._cost_basis,
         }
 
     def _assumptions(self) -> Slide:

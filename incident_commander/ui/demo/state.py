@@ -2,6 +2,7 @@
 
 import logging
 import math
+from urllib.parse import urlencode
 
 import reflex as rx
 from reflex.event import EventCallback
@@ -14,6 +15,7 @@ from ...views.local_times import with_local_times
 from ..components.seed import SeedState, any_seed
 from ..following import Presence, ThrottledProgress
 from ..services import NotRunning, recordings
+from ..transparency.address import PATH as TRANSPARENCY_PATH
 from ..viewers import while_wanted
 from .address import Address, default_scenario, parse_case, read_address
 from .assumptions import (
@@ -83,6 +85,7 @@ class DemoState(SeedState, rx.State):
     company: Company = Company()
     many: ManyCases = ManyCases()
     standing: str = ""
+    reasoning_href: str = ""
     query: str = ""
     figures_query: str = ""
     address_problems: list[str] = []
@@ -244,11 +247,12 @@ class DemoState(SeedState, rx.State):
             )
             recording = await recordings().folder.open(card.name) if card else None
         except (NotRunning, UnreadableRecording) as error:
-            recording, self.problem = None, str(error)
-        await self._show(recording, "recorded")
+            card, recording, self.problem = None, None, str(error)
+        await self._show(recording, "recorded", card.name if card else "")
 
-    async def _show(self, recording: Recording | None, origin: Origin) -> None:
-        """Show a run, cued at its beginning."""
+    async def _show(self, recording: Recording | None, origin: Origin, name: str = "") -> None:
+        """Show a run, cued at its beginning. `name` is that of its file in the folder of recordings, if it has one."""
+        self.reasoning_href = f"{TRANSPARENCY_PATH}?{urlencode({'recording': name})}" if name else ""
         if recording is None:
             self._played, self.view = None, DemoView()
         else:

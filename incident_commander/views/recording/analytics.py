@@ -266,12 +266,13 @@ def _impact(recording: Recording) -> ImpactView:
 
 
 def _curve(course: Course, interval: float, prices: dict[str, float], name: str) -> CurveView:
+    otherwise = "not recovered by the end" if course.has_impact(interval) else "no customer impact"
     return CurveView(
         name=name,
         tone=course.name,
         usd=cumulative_usd(course, interval, prices),
         total=text.usd(total_usd(course, interval, prices)),
-        well=f"recovered at {local_time(course.well_at)}" if course.well_at else "not recovered by the end",
+        well=f"recovered at {local_time(course.well_at)}" if course.well_at else otherwise,
     )
 
 
