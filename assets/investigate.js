@@ -5,6 +5,7 @@ import { useLocation, useNavigate } from "react-router";
 const TYPING_PAUSE_MS = 300;
 const MIN_DRAG_PIXELS = 8; // a shorter movement is a click or a tap
 const MARKER_REACH_PERCENT = 1.5; // how near the cursor must be to an event
+const MAX_UNBROKEN_CHARACTERS = 30; // a longer word may not fit on a line of a phone
 const KEY_STEPS_PERCENT = { ArrowLeft: -1, ArrowRight: 1, PageDown: -10, PageUp: 10, Home: -100, End: 100 };
 
 // Returns a function that changes parameters of the address. Like the links of the tab, it lets the filters apply to all rows.
@@ -63,14 +64,22 @@ function useSteadyScrolling(board, addressKey, shownSelection) {
 // Marks the words of the log search in the lines that it found.
 function highlight(board, search) {
   const words = search.toLowerCase().split(/[\s|]+/).filter(Boolean);
-  const texts = [...board.querySelectorAll("#lane-logs code")].map((code) => code.firstChild).filter((node) => node?.data);
-  const ranges = texts.flatMap((node) =>
+  const ranges = [...board.querySelectorAll("#lane-logs code")].flatMap((code) =>
     words.flatMap((word) => {
-      const start = node.data.toLowerCase().indexOf(word);
-      return start < 0 ? [] : new StaticRange({ startContainer: node, startOffset: start, endContainer: node, endOffset: start + word.length });
+      const start = code.textContent.toLowerCase().indexOf(word);
+      if (start < 0) return [];
+      const [[startContainer, startOffset], [endContainer, endOffset]] = [placeIn(code, start), placeIn(code, start + word.length)];
+      return new StaticRange({ startContainer, startOffset, endContainer, endOffset });
     }),
   );
   window.CSS.highlights?.set("log-search", new Highlight(...ranges));
+}
+
+// Returns the text node, and the offset in it, at which an element's text has reached the given length.
+function placeIn(element, length) {
+  const texts = document.createTreeWalker(element, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode() && length > texts.currentNode.length) length -= texts.currentNode.length;
+  return [texts.currentNode, length];
 }
 
 const rowOf = (id) => document.getElementById(`item-${id}`);
@@ -220,8 +229,12 @@ export function SearchField({ name, label, hint, maxLength }) {
 }
 
 export function Wrappable({ text }) {
-  const pieces = text.match(/[^_,{/]*[_,{/]*/g).filter(Boolean);
-  return h(Fragment, null, ...pieces.flatMap((piece) => [piece, h("wbr")]));
+  return h(Fragment, null, ...text.split(/(\s+)/).flatMap(wrappableWord));
+}
+
+function wrappableWord(word) {
+  if (word.length > MAX_UNBROKEN_CHARACTERS) return word.match(/[^_,.{/]*[_,.{/]*/g).flatMap((piece) => (piece ? [piece, h("wbr")] : []));
+  return /[^\w\s]./.test(word) ? h("span", { className: "unbroken" }, word) : word; // browsers wrap after some punctuation
 }
 
 export function FirstTab({ precedence, children }) {

@@ -24,7 +24,7 @@ def test_a_search_of_the_source_leads_to_its_lines_and_its_address_can_be_shared
             page = viewer.open(f"/ops/incidents/{incident}?tab=investigate")
             logs, form = page.locator("#lane-logs"), page.locator("#source-query")
             expect(logs).to_contain_text("was not accepted")
-            logs.get_by_role("button", name="Search all logs").click()
+            logs.get_by_role("button", name="Query the log source").click()
             expect(form).to_have_text("Sign in to query the source.")
             sign_in(page)
             expect(form.get_by_label("Service")).to_have_value("cart")

@@ -5,6 +5,7 @@ from ...domain.telemetry_summary import Item, LogItem, MetricItem, TelemetrySumm
 from ...domain.texts import wording as text
 from ..local_times import Verbatim
 from .axis import Axis
+from .excerpts import excerpt
 from .filtering import best_line
 from .rows import EVENT_NAMES, meaning_of, short_name
 from .selection import Selection
@@ -12,6 +13,7 @@ from .selection import Selection
 MAX_CLUES = 3
 _MAX_CHARACTERS = 240
 """The length of a clue's sentence, and that of its quotation. The item's row has the whole text."""
+_MAX_LINE_CHARACTERS = 180
 _TRENDS = {
     "new": "began to write this log line",
     "rising": "writes this log line more often than before",
@@ -75,4 +77,5 @@ def _of_metric(item: MetricItem) -> tuple[str, str]:
 def _of_log(item: LogItem, axis: Axis) -> tuple[str, str]:
     line = best_line(item, axis)
     trend = _TRENDS["usual" if item.before is None else item.trend]
-    return meaning_of(item) or f"{item.service or 'A service'} {trend}", line.text if line else item.template
+    quote = excerpt(line.text if line else item.template, _MAX_LINE_CHARACTERS)
+    return meaning_of(item) or f"{item.service or 'A service'} {trend}", quote

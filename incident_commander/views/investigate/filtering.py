@@ -1,5 +1,6 @@
 """Decides which items of a summary match the selected time range and the searches."""
 
+import re
 from dataclasses import dataclass
 from statistics import median
 
@@ -69,6 +70,12 @@ def metric_matches(item: MetricItem, search: str) -> bool:
 def log_matches(item: LogItem, search: str) -> bool:
     """Return whether a search finds a log pattern or one of its stored lines."""
     return any(_text_matches(item, each, search) for each in (item.template, *(line.text for line in item.lines)))
+
+
+def mentions(item: LogItem, service: str) -> bool:
+    """Return whether a stored line of a pattern has the whole name of a service, so `web` is not found in `web-db`."""
+    name = re.compile(rf"(?<![\w-]){re.escape(service)}(?![\w-])", re.IGNORECASE)
+    return any(map(name.search, (item.template, *(line.text for line in item.lines))))
 
 
 def best_line(item: LogItem, axis: Axis, search: str = "") -> LogLine | None:

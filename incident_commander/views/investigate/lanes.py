@@ -2,7 +2,7 @@
 
 import math
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from ...domain.base import Value
@@ -10,9 +10,10 @@ from ...domain.telemetry_summary import Item, MetricItem, TelemetrySummary
 from ...domain.texts import wording as text
 from ..local_times import Verbatim
 from .axis import Axis
-from .filtering import is_in_range, log_matches, metric_matches
+from .empty_lanes import NOTHING_MATCHES, never_collected, why_nothing_matches
+from .filtering import is_in_range, log_matches, mentions, metric_matches
 from .overview import why_unread
-from .rows import EVENT_NAMES, ItemRow, item_row, short_name
+from .rows import EVENT_NAMES, ItemRow, alert_row, item_row, short_name
 from .selection import Selection
 
 MAX_ROWS = {"alerts": 2, "changes": 3, "metrics": 12, "logs": 6, "facts": 4}
@@ -22,9 +23,6 @@ _MAX_OF_ONE_METRIC = 2
 """The number of series of one metric that are shown before all other metrics have had their turn."""
 _MAX_MARKERS = 60
 _MAX_MARKER_CHARACTERS = 80
-_READ_BY_SERVICE = ("metrics", "logs")
-"""The kinds of telemetry for which a summary says from which services they were read."""
-_NOTHING_MATCHES = "Nothing that is stored matches this selection."
 
 
 class Marker(Value):
@@ -59,10 +57,20 @@ class Lanes:
     selection: Selection
     axis: Axis
 
-    def alerts(self) -> Lane:
-        """Return the metrics of the alerts. They are never filtered, because the other rows are compared with them."""
-        items = [item for item in self.summary.items if item.kind == "metric" and item.alert]
-        return self._lane("alerts", items, items)
+    def alerts(self, labels: Mapping[str, str]) -> Lane:
+        """Return the metrics of the alerts. They are never filtered, because the other rows are compared with them.
+
+        Args:
+            labels: The labels that distinguish alerts of the same name, by the ID of their item.
+        """
+        items = {item.id: item for item in self.summary.items if item.kind == "metric" and item.alert}
+        lane = self._lane("alerts", list(items.values()), list(items.values()))
+        rows, name_above = [], ""
+        for row in lane.rows:
+            item = items[row.id]
+            rows.append(alert_row(row, item, labels.get(row.id, ""), repeats_name=item.alert == name_above))
+            name_above = item.alert
+        return lane.updated({"rows": tuple(rows)})
 
     def changes(self) -> Lane:
         """Return the deployments, restarts and other events, in the order in which they happened."""
@@ -78,7 +86,8 @@ class Lanes:
             if item.began and self.axis.contains(item.began)
         )
         lane = self._lane("changes", stored, found, is_in_time_order=True)
-        note = self._note(lane, "changes", _NOTHING_MATCHES if stored else "No deployment or restart is known.")
+        empty = NOTHING_MATCHES if stored else "No deployment or restart is known."
+        note = lane.note if lane.rows else text.paragraph(why_unread(self.summary, "changes"), empty)
         return lane.updated({"markers": tuple(markers)[:_MAX_MARKERS], "note": note})
 
     def metrics(self) -> Lane:
@@ -94,18 +103,21 @@ class Lanes:
             found = [item for item in stored if self._is_selected(item)]
             changed = found if self.axis.is_selected else [item for item in found if self._stands_out(item)]
             lane = self._lane("metrics", stored, found, _varied(changed), is_in_time_order=True)
-        empty = "None of these metrics changed." if found else _NOTHING_MATCHES
-        return lane.updated({"note": self._note(lane, "metrics", empty if stored else "No other metrics are stored.")})
+        return self._explained(lane, "metrics", "None of these metrics changed." if found else "")
 
     def logs(self) -> Lane:
-        """Return the new, rising and stopped log patterns, or those that the search finds."""
-        search = self.selection.log_search
+        """Return the new, rising and stopped log patterns, or those that the search finds.
+
+        The patterns of a selected service are followed by those of other services that mention it.
+        """
+        search, service = self.selection.log_search, self.selection.service
         stored = [item for item in self.summary.items if item.kind == "log"]
-        found = [item for item in stored if self._is_selected(item) and log_matches(item, search)]
+        matching = [item for item in stored if is_in_range(item, self.axis) and log_matches(item, search)]
+        found = [item for item in matching if self.selection.includes_service_of(item)]
+        found += (item for item in matching if not self.selection.includes_service_of(item) and mentions(item, service))
         changed = [item for item in found if search or item.trend != "usual" or self._stands_out(item)]
         lane = self._lane("logs", stored, found, changed)
-        empty = "No log pattern is new, rising or stopped." if found else _NOTHING_MATCHES
-        return lane.updated({"note": self._note(lane, "logs", empty if stored else "No log lines are stored.")})
+        return self._explained(lane, "logs", "No log pattern is new, rising or stopped." if found else "")
 
     def facts(self) -> Lane:
         """Return the abnormal states that have no plot."""
@@ -118,14 +130,17 @@ class Lanes:
     def _stands_out(self, item: Item) -> bool:
         return item.weight > 0 or item.id in self.summary.queried
 
-    def _note(self, lane: Lane, signal: str, if_empty: str) -> str:
-        """Explain an empty lane. A failure to read comes first, so that it is not mistaken for a quiet system."""
+    def _explained(self, lane: Lane, signal: str, unchanged: str) -> Lane:
+        """Add a note on what is missing. A failure to read comes first, so that it is not mistaken for a quiet system.
+
+        Args:
+            unchanged: What to say if items match the selection but none of them is shown. Empty if none match.
+        """
+        missing = never_collected(self.summary, self.selection, signal)
         if lane.rows:
-            return ""
-        selected = next((each for each in self.summary.services if self.selection.is_service(each.name)), None)
-        if selected and signal in _READ_BY_SERVICE and signal not in selected.read and not self.summary.is_partial:
-            if_empty = f"No {signal} were read from {selected.name}."
-        return text.paragraph(why_unread(self.summary, signal), if_empty)
+            return lane.updated({"note": text.paragraph(missing, lane.note)})
+        empty = missing or unchanged or why_nothing_matches(self.summary, self.selection, signal)
+        return lane.updated({"note": text.paragraph(why_unread(self.summary, signal), empty)})
 
     def _lane(
         self,
@@ -152,6 +167,7 @@ class Lanes:
         shown += (item for item in stored if item.id in wanted and item.id not in shown_ids)
         return Lane(
             rows=tuple(item_row(item, self.axis, self.selection) for item in shown),
+            note=_left_out(len(others) - MAX_EXPANDED_ROWS) if is_expanded else "",
             more=_more(len(others), is_expanded),
             more_href=self.selection.toggled("more", name),
         )
@@ -170,8 +186,8 @@ def _varied(items: Sequence[MetricItem]) -> list[MetricItem]:
 def _more(others: int, is_expanded: bool) -> str:
     if not others:
         return ""
-    if others <= MAX_EXPANDED_ROWS:
-        return "Show fewer" if is_expanded else f"Show {others} more"
-    if is_expanded:
-        return f"Show fewer (select a service or search to find the other {others - MAX_EXPANDED_ROWS:,})"
-    return f"Show {MAX_EXPANDED_ROWS} more of {others:,}"
+    return "Show fewer" if is_expanded else f"Show {min(others, MAX_EXPANDED_ROWS)} more"
+
+
+def _left_out(count: int) -> str:
+    return f"To find the other {text.counted(count, 'row')}, search or select a service." if count > 0 else ""

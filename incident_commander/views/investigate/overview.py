@@ -54,16 +54,25 @@ def why_unread(summary: TelemetrySummary, signal: str) -> str:
     return f"No source of {signal} is connected." if gaps else ""
 
 
+def some_names(names: Sequence[str]) -> str:
+    """List the first few names, and count the others."""
+    if len(names) <= _MAX_NAMES:
+        return text.listed(names)
+    return text.listed([*names[: _MAX_NAMES - 1], f"{len(names) - _MAX_NAMES + 1} more"])
+
+
 def _abnormal(summary: TelemetrySummary) -> str:
     abnormal = [item for item in summary.items if item.weight >= ROUTINE_WEIGHT]
     counts = Counter[str](item.kind for item in abnormal)
     found = text.listed([text.counted(counts[kind], noun) for kind, noun in _NOUNS.items() if counts[kind]])
     named = (name for item in abnormal if item.kind != "event" for name in (item.service, item.about) if name)
-    services = _some_of(list(dict.fromkeys(named)) or _names(summary, "abnormal"))
+    services = some_names(list(dict.fromkeys(named)) or _names(summary, "abnormal"))
     if found:
         return f"{found} in {services}." if services else f"{found}."
+    if alerting := some_names([service.name for service in summary.services if service.is_alerting]):
+        return f"An alert fired for {alerting}, but no other metric or log pattern stands out."
     if services:
-        return f"{services}, although no stored metric or log pattern stands out."
+        return f"Something is abnormal in {services}, but no stored metric or log pattern shows it."
     if not any(service.read for service in summary.services):
         return "Not known, because no service's telemetry was read."
     return "Nothing stands out in the telemetry that could be read."
@@ -73,7 +82,7 @@ def _normal(summary: TelemetrySummary) -> str:
     normal = [service for service in summary.services if service.state == "normal"]
     if not normal:
         return "No service is known to be normal."
-    return f"Nothing stands out in what was read from {_some_of([service.name for service in normal])}."
+    return f"Nothing stands out in what was read from {some_names([service.name for service in normal])}."
 
 
 def _unread(summary: TelemetrySummary, failed: Sequence[Gap], unconnected: Sequence[Gap]) -> str:
@@ -84,9 +93,11 @@ def _unread(summary: TelemetrySummary, failed: Sequence[Gap], unconnected: Seque
         more = f" (and {text.counted(others, 'other failure')})" if others else ""
         sentences.append(text.as_sentence(reason + more))
     if names := _names(summary, "unread"):
-        sentences.append(f"No telemetry from {_some_of(names)}.")
-    if signals := list(dict.fromkeys(text.signal_word(gap.signal) for gap in unconnected)):
-        sentences.append(f"Not connected: {text.listed(signals)}.")
+        sentences.append(f"No telemetry from {some_names(names)}.")
+    # Calls can also be learned from logs and configuration. If the map shows some, the topology is not missing.
+    missing = (gap.signal for gap in unconnected if gap.signal != "topology" or not summary.calls)
+    if signals := list(dict.fromkeys(map(text.signal_word, missing))):
+        sentences.append(f"No source is connected for {text.listed(signals)}.")
     return text.paragraph(*sentences) or "No source reported a failure."
 
 
@@ -96,9 +107,3 @@ def _explained(gap: Gap) -> str:
 
 def _names(summary: TelemetrySummary, state: ServiceState) -> list[str]:
     return [service.name for service in summary.services if service.state == state]
-
-
-def _some_of(names: Sequence[str]) -> str:
-    if len(names) <= _MAX_NAMES:
-        return text.listed(names)
-    return text.listed([*names[: _MAX_NAMES - 1], f"{len(names) - _MAX_NAMES + 1} more"])

@@ -7,6 +7,7 @@ from ...domain.telemetry_summary import EventItem, EventKind, FactItem, FactOrig
 from ...domain.texts import wording as text
 from ..local_times import Verbatim, local_text
 from .axis import Axis
+from .excerpts import excerpt, with_short_words
 from .filtering import best_line, compared, lines_in_range
 from .plots import Plot, bar_plot, line_plot, quantity
 from .selection import Selection
@@ -32,8 +33,7 @@ _ERROR_LEVELS = ("error", "fatal", "critical")
 _LEVEL_NAMES = {"warn": "warning", "warning": "warning", **dict.fromkeys(_ERROR_LEVELS, "error")}
 _LABELS = re.compile(r"\{| on ")
 """Where the labels or the instance begin in the name of a series."""
-_CONTEXT_CHARACTERS = 60
-_MAX_QUOTED_CHARACTERS = 320
+_MAX_QUOTED_CHARACTERS = 260
 """The length of the line that a closed row quotes. The open row has the whole line."""
 
 
@@ -51,6 +51,7 @@ class ItemRow(Value):
         tone: `alert`, `bad`, `changed`, `event` or `normal`, which sets the colour of its plot and its badge.
         badge: What kind of row it is, such as `New` or `Deployment`.
         title: The name of a metric, or the text of an event or a fact.
+        labels: The labels that distinguish an alert from others of the same name.
         figures: Its values or counts before and since the onset, or those for the selected time range.
         began: The time at which it happened or began to be abnormal. `at` is that time's place on the axis, in percent.
         quote: The log line that is shown while the row is closed.
@@ -66,6 +67,7 @@ class ItemRow(Value):
     service: str = ""
     badge: str = ""
     title: Verbatim = ""
+    labels: Verbatim = ""
     figures: str = ""
     began: str = ""
     at: float = -1
@@ -109,6 +111,24 @@ def item_row(item: Item, axis: Axis, selection: Selection) -> ItemRow:
             return _fact_row(row, item)
 
 
+def alert_row(row: ItemRow, item: MetricItem, labels: str, *, repeats_name: bool) -> ItemRow:
+    """Turn a metric's row into that of an alert. `repeats_name` says whether the row above is about the same rule."""
+    badge = "Alert" if item.alert in item.name else item.alert
+    title = short_name(item) if labels else with_short_words(item.name)
+    if repeats_name and labels:
+        badge, title = "Same alert", ""
+    return row.updated(
+        {
+            "tone": "alert",
+            "badge": badge,
+            "title": title,
+            "labels": labels,
+            "plot": row.plot.updated({"area": ""}),  # a red area would also cover the time before the alert
+            "notes": row.notes if title == item.name else (item.name, *row.notes),
+        }
+    )
+
+
 def short_name(item: MetricItem) -> str:
     """Return the name of a metric without its labels and its instance."""
     return _LABELS.split(item.name, maxsplit=1)[0]
@@ -129,8 +149,7 @@ def _metric_row(row: ItemRow, item: MetricItem, axis: Axis, selection: Selection
     can_be_added = is_added or (selection.metric_search and not item.alert)
     return row.updated(
         {
-            "tone": "alert" if item.alert else tone,
-            "badge": "Alert" if item.alert and item.alert in item.name else item.alert,
+            "tone": tone,
             "title": item.name,
             "figures": figures,
             "plot": plot,
@@ -149,7 +168,8 @@ def _metric_figures(item: MetricItem, axis: Axis) -> str:
 
 
 def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> ItemRow:
-    line = best_line(item, axis, selection.log_search)
+    search = selection.log_search or ("" if selection.includes_service_of(item) else selection.service)
+    line = best_line(item, axis, search)
     tone = "bad" if item.level.lower() in _ERROR_LEVELS else "changed"
     notes = [text.full_stop(meaning_of(item)), _totals(item), *row.notes]
     if item.is_sampled:
@@ -157,10 +177,10 @@ def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> I
     return row.updated(
         {
             "tone": "normal" if item.trend == "usual" else tone,
-            "badge": f"{item.trend.capitalize()} {_LEVEL_NAMES.get(item.level.lower(), '')}".strip(),
+            "badge": _log_badge(item),
             "figures": _log_figures(item, axis),
             "plot": bar_plot(item.counts, axis) if item.counts else Plot(),
-            "quote": _quote(line.text if line else item.template, selection.log_search),
+            "quote": excerpt(line.text if line else item.template, _MAX_QUOTED_CHARACTERS, search),
             "notes": tuple(filter(None, notes)),
             "template": item.template if "<*>" in item.template or not item.lines else "",
             "lines": tuple(LineRow(at=axis.clock(each.at), text=each.text) for each in item.lines),
@@ -168,13 +188,13 @@ def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> I
     )
 
 
-def _quote(line: str, search: str) -> str:
-    """Shorten a line. If the search has matched only far into it, leave out the text before the match."""
-    places = (line.lower().find(word) for word in search.lower().replace("|", " ").split())
-    match = min((place for place in places if place >= 0), default=0)
-    if match > 2 * _CONTEXT_CHARACTERS:
-        line = f"{line[:_CONTEXT_CHARACTERS]} … {line[match - _CONTEXT_CHARACTERS :]}"
-    return text.one_line(line, _MAX_QUOTED_CHARACTERS)
+def _log_badge(item: LogItem) -> str:
+    level = _LEVEL_NAMES.get(item.level.lower(), "")
+    if item.trend != "usual":
+        return f"{item.trend.capitalize()} {level}".strip()
+    if item.before is None:  # it is not known whether the lines are new
+        return level.capitalize()
+    return f"{level.capitalize()}, not new" if level else "Not new"
 
 
 def _log_figures(item: LogItem, axis: Axis) -> str:

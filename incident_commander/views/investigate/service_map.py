@@ -5,10 +5,11 @@ from ...domain.telemetry_summary import ServiceSummary, TelemetrySummary
 from ..pages.topology import MOST_NODES, Node, TopologyView, laid_out
 from .selection import Selection
 
-_MAX_LISTED, _MAX_EXPANDED = 14, 200
+_MAX_LISTED, _MAX_EXPANDED = 18, 200
 """The number of services that are shown at first, and after the viewer has asked for more."""
 _STATES = {"alerting": "alerting", "abnormal": "abnormal", "unread": "no telemetry", "normal": "normal"}
 """The words for each state, beginning with the state that matters most."""
+_TROUBLED = ("alerting", "abnormal")
 
 
 class ServiceRow(Value):
@@ -24,16 +25,20 @@ class ServiceRow(Value):
 
 
 class ServiceMap(Value):
-    """The services with known calls between them as a drawing, and the others as a list.
+    """The services with known calls between them as a drawing, and the others as lists.
 
     Attributes:
         graph: The edges and the size of the drawing. Its nodes are in `drawn`.
+        troubled, others, hosts: The alerting and abnormal services, the other services, and the hosts that are not
+            on the drawing.
         more, more_href: The label and the address of the link that lists more services, or fewer.
     """
 
     graph: TopologyView = TopologyView()
     drawn: tuple[ServiceRow, ...] = ()
-    listed: tuple[ServiceRow, ...] = ()
+    troubled: tuple[ServiceRow, ...] = ()
+    others: tuple[ServiceRow, ...] = ()
+    hosts: tuple[ServiceRow, ...] = ()
     more: str = ""
     more_href: str = ""
 
@@ -42,22 +47,25 @@ def service_map(summary: TelemetrySummary, selection: Selection) -> ServiceMap:
     """Return the map. A service keeps its place when it is selected."""
     services = sorted(summary.services, key=lambda service: list(_STATES).index(_state(service)))
     connected = {name for call in summary.calls for name in call}
-    troubled = {service.name for service in services if _state(service) in ("alerting", "abnormal")}
+    troubled = {service.name for service in services if _state(service) in _TROUBLED}
     near = troubled | {name for call in summary.calls if not troubled.isdisjoint(call) for name in call}
     in_calls = (service.name for service in services if service.name in connected)
     candidates = sorted(in_calls, key=lambda name: name not in near)[:MOST_NODES]
     calls = [call for call in summary.calls if {*call} <= {*candidates} and call[0] != call[1]]
     names = [name for name in candidates if any(name in call for call in calls)]
     graph = laid_out(dict.fromkeys(names, ("near", "")), calls, summary.assumed_calls) if calls else TopologyView()
-    by_name: dict[str, ServiceSummary] = {service.name: service for service in services}
+    nodes = {node.name: node for node in graph.nodes}
     others = [service for service in services if service.name not in names]
     room, is_expanded = _MAX_LISTED - len(names), "services" in selection.expanded
     listed = others[: _MAX_EXPANDED if is_expanded else room]
+    rows = [_row(service, selection) for service in listed if not service.is_machine]
     more = "Show fewer" if is_expanded else f"Show {min(len(others), _MAX_EXPANDED) - room} more"
     return ServiceMap(
         graph=graph.updated({"nodes": (), "path": ()}),
-        drawn=tuple(_row(by_name[node.name], selection, node) for node in graph.nodes),
-        listed=tuple(_row(service, selection) for service in listed),
+        drawn=tuple(_row(service, selection, nodes[service.name]) for service in services if service.name in nodes),
+        troubled=tuple(row for row in rows if row.state in _TROUBLED),
+        others=tuple(row for row in rows if row.state not in _TROUBLED),
+        hosts=tuple(_row(service, selection) for service in listed if service.is_machine),
         more=more if len(others) > room else "",
         more_href=selection.toggled("more", "services"),
     )

@@ -7,7 +7,9 @@ from ...paging.incident_text import next_step
 from ..local_times import Verbatim
 from ..pages.address import Address
 from ..pages.incident_data import IncidentData
+from .alert_labels import distinguishing_labels
 from .axis import Axis, AxisView
+from .excerpts import with_short_words
 from .lanes import Lane, Lanes
 from .overview import OverviewView, overview_view
 from .selection import Selection
@@ -78,7 +80,7 @@ def investigate_view(data: IncidentData, address: Address) -> InvestigateView:
         services=service_map(summary, selection),
         filters=_filters(selection, axis),
         axis=axis.view(summary.onset, data.record.began_at),
-        alerts=lanes.alerts(),
+        alerts=lanes.alerts(distinguishing_labels(summary, data.alerts)),
         changes=lanes.changes(),
         metrics=lanes.metrics(),
         logs=lanes.logs(),
@@ -100,9 +102,8 @@ def precedence(data: IncidentData, *, awaits_approval: bool) -> Precedence:
         return Precedence()
     if record.incident.ended_at is not None:
         return Precedence(is_first=True)
-    return Precedence(
-        is_first=True, opens=has_clues and not awaits_approval, next_step=text.full_stop(next_step(record))
-    )
+    step = with_short_words(text.full_stop(next_step(record)))
+    return Precedence(is_first=True, opens=has_clues and not awaits_approval, next_step=step)
 
 
 def _why_nothing(data: IncidentData, address: Address) -> tuple[str, str]:
@@ -157,4 +158,4 @@ def _coverage(summary: TelemetrySummary) -> str:
         parts.append(f"{series:,} of the {summary.series_read:,} series")
     if lines < summary.lines_read:
         parts.append(f"{lines:,} of the {summary.lines_read:,} log lines")
-    return f"Searches cover only what is stored: {text.listed(parts)} that were read." if parts else ""
+    return f"This page shows and searches {text.listed(parts)} that were read." if parts else ""

@@ -9,22 +9,23 @@ import pytest
 
 from incident_commander.actions.policy import DenyAll
 from incident_commander.domain.record import IncidentRecord
-from incident_commander.domain.telemetry import Snapshot
-from incident_commander.domain.telemetry_summary import EventKind, FactOrigin
+from incident_commander.domain.telemetry import AlertSignal, Gap, Snapshot
+from incident_commander.domain.telemetry_summary import EventKind, FactOrigin, ServiceSummary, item_id
 from incident_commander.domain.texts.reader_zone import reading_in
 from incident_commander.telemetry.unconfigured import live_environment
 from incident_commander.views.investigate.axis import Axis
 from incident_commander.views.investigate.clues import clue_rows
+from incident_commander.views.investigate.excerpts import excerpt
 from incident_commander.views.investigate.plots import line_plot
 from incident_commander.views.investigate.rows import EVENT_NAMES, ORIGIN_NAMES
 from incident_commander.views.investigate.selection import Selection
 from incident_commander.views.investigate.tab import investigate_view, precedence
 from incident_commander.views.pages.address import Address
 from incident_commander.views.pages.incident_data import IncidentData
-from tests.store.databases import NOON, incident
+from tests.store.databases import NOON, alert, incident
 from tests.ui import story
 
-from .sample import FULL_DISK, INCONCLUSIVE, SUMMARY, metric, period, trace
+from .sample import FULL_DISK, INCONCLUSIVE, SUMMARY, log, metric, period, trace
 
 
 def data_of(summary=SUMMARY, diagnosis=INCONCLUSIVE, status="escalated", **fields) -> IncidentData:
@@ -68,13 +69,79 @@ def test_the_overview_puts_failures_before_sources_that_are_not_connected():
     overview = tab().overview
     assert overview.abnormal == "3 metrics, 2 log patterns and 1 finding in web, db and cache."
     assert overview.normal == "Nothing stands out in what was read from mail."
-    assert overview.unread == "The log server timed out. No telemetry from search. Not connected: traces."
+    assert overview.unread == "The log server timed out. No telemetry from search. No source is connected for traces."
 
 
 def test_logs_that_could_not_be_read_do_not_look_quiet():
     without_logs = SUMMARY.updated({"items": tuple(each for each in SUMMARY.items if each.kind != "log")})
     assert tab(without_logs).logs.note.startswith("Not all logs could be read: the log server timed out.")
-    assert tab(service="mail").logs.note.endswith("No logs were read from mail.")
+    assert tab(service="mail").logs.note.endswith("No logs were collected from mail.")
+
+
+def test_an_empty_search_says_whose_logs_were_read_and_whose_were_never_collected():
+    summary = SUMMARY.updated({"gaps": ()})
+    assert tab(summary, service="db", q="zebra").logs.note == (
+        "The logs of db were read, but nothing stored matches this selection."
+    )
+    assert tab(summary, q="zebra").logs.note.endswith("No logs were collected from cache, mail and search.")
+    assert tab(summary, service="cache").metrics.note == "No metrics were collected from cache."
+
+
+def test_a_service_without_logs_shows_the_lines_of_others_that_mention_it():
+    mention, other = (log(name, "web", f"no answer from {name}:25", range(15, 20)) for name in ("mail", "mail-relay"))
+    lane = tab(SUMMARY.updated({"items": (*SUMMARY.items, mention, other)}), service="mail").logs
+    assert (ids(lane), lane.note) == (["mail"], "No logs were collected from mail.")
+
+
+def test_alerts_of_one_rule_show_the_labels_in_which_they_differ():
+    alerts = [alert().updated({"labels": {"job": "broker", "queue": queue}}) for queue in ("mail", "orders")]
+    items = (
+        metric("LongQueue", "web", 0, 9, id=item_id("alert", AlertSignal.of(each).key), alert="LongQueue")
+        for each in alerts
+    )
+    data = replace(data_of(SUMMARY.updated({"items": tuple(items)})), alerts=tuple(alerts))
+    rows = investigate_view(data, address_of()).alerts.rows
+    assert [(row.badge, row.title, row.labels, row.plot.area) for row in rows] == [
+        ("Alert", "LongQueue", "queue=mail", ""),
+        ("Same alert", "", "queue=orders", ""),
+    ]
+
+
+def test_abnormal_services_and_hosts_that_are_not_on_the_map_are_listed_apart():
+    more = (ServiceSummary(name="web1", state="normal", is_machine=True), ServiceSummary(name="smtp", state="abnormal"))
+    found = tab(SUMMARY.updated({"services": (*SUMMARY.services, *more)})).services
+    groups = (found.troubled, found.others, found.hosts)
+    assert [[each.name for each in group] for group in groups] == [["smtp"], ["mail"], ["web1"]]
+
+
+def test_the_topology_is_not_called_missing_when_the_map_shows_calls():
+    gap = Gap(signal="topology", reason="no metrics about calls", remedy="add some", has_no_source=True)
+    summary = SUMMARY.updated({"gaps": (gap,)})
+    assert "topology" not in tab(summary).overview.unread
+    assert "topology" in tab(summary.updated({"calls": ()})).overview.unread
+
+
+@pytest.mark.parametrize(
+    ("line", "search", "quoted"),
+    [
+        ("2026-01-01T10:00:00.123Z [error] the disk is full", "", "the disk is full"),
+        ("ERROR job 3deb5f4f-e16d-4537-8df4-c9a1305418e3 failed", "", "job 3deb…18e3 failed"),
+        (
+            "upload" + " to a host" * 30 + ": timeout",
+            "",
+            "upload to a host to … a host to a host to a host: timeout",
+        ),
+        (
+            "bye" + " tls=N" * 30 + ' lr="535 Authentication failed" time=5',
+            "",
+            'bye tls=N tls=N tls=N … lr="535 Authentication failed" …',
+        ),
+        ("Caused by: timed out" + " in frame" * 30, "", "Caused by: timed out in frame in frame in frame in frame …"),
+        ("job 3deb5f4f-e16d-4537-8df4-c9a1305418e3 failed", "e16d", "job 3deb5f4f-e16d-4537-8df4-c9a1305418e3 failed"),
+    ],
+)
+def test_an_excerpt_keeps_the_telling_part_of_a_line(line, search, quoted):
+    assert excerpt(line, 60, search) == quoted
 
 
 def test_each_of_the_first_three_clues_leads_to_its_row_whatever_the_filters_are():

@@ -52,8 +52,8 @@ def _axis() -> rx.Component:
     return rx.el.div(
         rx.el.div(rx.cond(view.filters, rx.foreach(view.filters, _filter), hint), class_name="applied-filters"),
         rx.el.div(
-            rx.el.span("Onset", class_name="axis-mark", data_mark="onset"),
-            rx.el.span("Alert", class_name="axis-mark", data_mark="alert"),
+            _mark("Onset", view.axis.onset),
+            _mark("Alert", view.axis.alert),
             rx.foreach(view.axis.ticks, _tick),
             rx.el.span(class_name="lane-reading"),
             class_name="lane-plot",
@@ -70,6 +70,11 @@ def _axis() -> rx.Component:
         rx.el.p(_KEYS, id="axis-keys"),
         class_name="axis",
     )
+
+
+def _mark(name: str, percent: float) -> rx.Component:
+    is_on_axis = (percent >= 0) & (percent <= 100)
+    return rx.el.span(name, class_name="axis-mark", data_mark=name.lower(), hidden=~rx.Var.create(is_on_axis))
 
 
 def _filter(applied: Filter) -> rx.Component:

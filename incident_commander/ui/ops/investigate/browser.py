@@ -36,7 +36,7 @@ class SearchField(_InBrowser):
 
 
 class Wrappable(_InBrowser):
-    """Shows text in which a metric's name or a URL may wrap after an underscore, a comma, a brace or a slash."""
+    """Shows text that wraps at spaces. Only a long word may also wrap, after punctuation such as a slash."""
 
     tag = "Wrappable"
 

@@ -17,7 +17,7 @@ def item_row(row: ItemRow) -> rx.Component:
     return rx.el.li(
         rx.el.details(_name(row), _details(row)),
         rx.cond((row.kind == "metric") | (row.kind == "log"), _plot(row)),
-        rx.cond(row.quote != "", rx.el.code(row.quote, class_name="item-quote")),
+        rx.cond(row.quote != "", rx.el.code(Wrappable.create(text=row.quote), class_name="item-quote")),
         _actions(row),
         key=row.id,
         id=f"item-{row.id}",
@@ -39,6 +39,7 @@ def _name(row: ItemRow) -> rx.Component:
             Wrappable.create(text=row.title),
             class_name="item-name",
         ),
+        rx.cond(row.labels != "", rx.el.code(Wrappable.create(text=row.labels), class_name="item-labels")),
         rx.el.span(rx.el.span(row.figures), _began(row), class_name="item-figures"),
     )
 
@@ -63,7 +64,7 @@ def _details(row: ItemRow) -> rx.Component:
 
 
 def _line(line: LineRow) -> rx.Component:
-    return rx.el.li(rx.el.span(line.at), rx.el.code(line.text))
+    return rx.el.li(rx.el.span(line.at), rx.el.code(Wrappable.create(text=line.text)))
 
 
 def _plot(row: ItemRow) -> rx.Component:
@@ -111,7 +112,7 @@ def _actions(row: ItemRow) -> rx.Component:
     return rx.el.div(
         rx.cond(row.add_href != "", add),
         rx.cond(row.link != "", source),
-        pin_button(row.id, f"{row.service} {row.badge} {row.title}"),
+        pin_button(row.id, f"{row.service} {row.badge} {row.title} {row.labels}"),
         selection_link(
             icon("link"),
             href=row.href,

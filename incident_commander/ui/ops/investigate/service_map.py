@@ -24,13 +24,23 @@ def service_map() -> rx.Component:
     )
     shown = panel(
         "Services",
+        _group("troubled", rx.cond(services.drawn, "Abnormal, not on the map", "Abnormal"), services.troubled),
         rx.cond(services.drawn, drawing),
-        rx.cond(services.listed, rx.el.ul(rx.foreach(services.listed, _service), class_name="service-list")),
+        _group("others", "Other services", services.others),
+        _group("hosts", "Hosts", services.hosts),
         rx.cond(services.more != "", selection_link(services.more, href=services.more_href, class_name="quiet-button")),
         name="service-map",
         aside=rx.el.span("Select one to filter", class_name="muted"),
     )
-    return rx.cond(rx.Var.create(services.drawn).bool() | rx.Var.create(services.listed).bool(), shown)
+    drawn, troubled, others, hosts = (
+        rx.Var.create(rows).bool() for rows in (services.drawn, services.troubled, services.others, services.hosts)
+    )
+    return rx.cond(drawn | troubled | others | hosts, shown)
+
+
+def _group(name: str, label: rx.Var[str] | str, services: tuple[ServiceRow, ...]) -> rx.Component:
+    listed = rx.el.ul(rx.foreach(services, _service))
+    return rx.cond(services, rx.el.div(rx.el.h3(label), listed, class_name="service-group", data_group=name))
 
 
 def _service(service: ServiceRow) -> rx.Component:

@@ -22,7 +22,7 @@ from ..state import LiveState
 
 log = logging.getLogger(__name__)
 
-_OPENERS = {"logs": "Search all logs", "metrics": "Load other metrics"}
+_OPENERS = {"logs": "Query the log source", "metrics": "Load other metrics"}
 _STARTS = (
     ("0", "1 hour before the alert"),
     ("180", "3 hours before the onset"),

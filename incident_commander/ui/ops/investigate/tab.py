@@ -30,10 +30,10 @@ def investigate() -> rx.Component:
 
 def _state() -> rx.Component:
     step = LiveState.precedence.next_step
-    unknown = rx.el.span(rx.el.strong("The root cause is not known."), " ", step)
+    unknown = rx.el.span(rx.el.strong("The root cause is not known."), " Next step: ", step)
     line = rx.el.p(
         rx.cond(step != "", unknown, rx.el.span("The Now tab has the cause and the next step.")),
-        rx.el.a("See the status", href="?tab=now"),
+        rx.el.a("Open the Now tab", href="?tab=now"),
         id="investigate-state",
     )
     # The line stays when a model names a cause, because removing it would move the page under the reader.

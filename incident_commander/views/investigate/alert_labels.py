@@ -1,0 +1,32 @@
+"""Finds the labels that distinguish the alerts of one rule from each other."""
+
+from collections import defaultdict
+from collections.abc import Iterable
+
+from ...domain.alert import Alert
+from ...domain.telemetry import AlertSignal
+from ...domain.telemetry_summary import TelemetrySummary, item_id
+from ...domain.texts import wording as text
+from ...domain.texts.secret_patterns import redacted
+from .excerpts import with_short_words
+
+_MAX_CHARACTERS = 140
+
+
+def distinguishing_labels(summary: TelemetrySummary, alerts: Iterable[Alert]) -> dict[str, str]:
+    """Return the labels in which each alert of a summary differs from others of the same name, by its item's ID."""
+    by_name = defaultdict[str, dict[str, set[tuple[str, str]]]](dict)
+    ids = {item.id for item in summary.items}
+    for signal in map(AlertSignal.of, alerts):
+        if (id := item_id("alert", signal.key)) in ids:
+            by_name[signal.name][id] = set(signal.labels)
+    distinguishing: dict[str, str] = {}
+    for labels_by_id in by_name.values():
+        shared = set.intersection(*labels_by_id.values())
+        distinguishing |= {id: _written(labels - shared) for id, labels in labels_by_id.items()}
+    return distinguishing
+
+
+def _written(labels: Iterable[tuple[str, str]]) -> str:
+    pairs = (f"{name}={with_short_words(redacted(value))}" for name, value in sorted(labels))
+    return text.one_line(", ".join(pairs), _MAX_CHARACTERS)

@@ -1,0 +1,43 @@
+"""Says whether a lane is empty because nothing was collected, or because nothing in the collected telemetry matches."""
+
+from ...domain.telemetry_summary import ServiceSummary, TelemetrySummary
+from ...domain.texts import wording as text
+from .overview import some_names
+from .selection import Selection
+
+NOTHING_MATCHES = "Nothing that is stored matches this selection."
+_KINDS = {"metrics": "metric", "logs": "log"}
+
+
+def why_nothing_matches(summary: TelemetrySummary, selection: Selection, signal: str) -> str:
+    """Say from which of the selected services the `metrics` or the `logs` were read, and from which they were not."""
+    services = _selected(summary, selection)
+    read = [each.name for each in services if _was_read(summary, each, signal)]
+    unread = [each.name for each in services if each.name not in read and (selection.service or not each.is_machine)]
+    sentences = []
+    if read:
+        sentences.append(f"The {signal} of {some_names(read)} were read, but nothing stored matches this selection.")
+    if unread:
+        sentences.append(f"No {signal} were collected from {some_names(unread)}.")
+    return text.paragraph(*sentences) or NOTHING_MATCHES
+
+
+def never_collected(summary: TelemetrySummary, selection: Selection, signal: str) -> str:
+    """Return a sentence if a service is selected whose `metrics` or `logs` were never collected."""
+    services = _selected(summary, selection) if selection.service else []
+    is_missing = any(not _was_read(summary, each, signal) for each in services)
+    return why_nothing_matches(summary, selection, signal) if is_missing else ""
+
+
+def _selected(summary: TelemetrySummary, selection: Selection) -> list[ServiceSummary]:
+    if summary.is_partial:  # it does not say what was read
+        return []
+    return [each for each in summary.services if not selection.service or selection.is_service(each.name)]
+
+
+def _was_read(summary: TelemetrySummary, service: ServiceSummary, signal: str) -> bool:
+    """Return whether the telemetry was collected for the diagnosis, or was loaded by a live query."""
+    queried = (item for item in summary.items if item.id in summary.queried)
+    return signal in service.read or any(
+        (item.kind, item.service) == (_KINDS[signal], service.name) for item in queried
+    )
