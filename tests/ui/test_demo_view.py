@@ -144,11 +144,11 @@ def test_a_case_is_ranked_among_the_other_stored_cases_at_the_same_prices(tmp_pa
     ]
     file.write_text(CaseResults(computed_at=of.recorded_at, command="bench", cases=cases).model_dump_json())
     assert standing(played(of), {}, file) == (
-        "Of 3 other simulated cases, 1 saved more and 1 recovered sooner. "
+        "Of 3 other simulated cases, 1 saved more than this one and 1 recovered sooner. "
         "The median saving is $30, and the median time to recover is 12 min 30 s."
     )
     at_revenue = standing(played(of, usd_per_failed_request=0.1), {"revenue": 36_000}, file)
-    assert "1 saved more and 1 recovered sooner. The median saving is $150," in at_revenue
+    assert "1 saved more than this one and 1 recovered sooner. The median saving is $150," in at_revenue
 
 
 def test_both_sides_are_told_in_the_order_of_time() -> None:

@@ -30,8 +30,8 @@ def next_steps(ranking: Ranking, confidence: Confidence, context: CauseContext) 
     is_cause_known = confidence.verdict != "inconclusive"
     sentences = (
         next((alert.finding for alert in telemetry.alerts if alert.finding), ""),
-        _missing_proof(top, confidence, context) if top and ranking.link != "none" else "",
         _main_step(ranking, confidence, context),
+        _missing_proof(top, confidence, context) if top and ranking.link != "none" else "",
         revert_step(top, telemetry) if top and is_cause_known else "",
         _second_fault(top, context) if top else "",
     )
@@ -60,7 +60,7 @@ def _missing_proof(top: Hypothesis, confidence: Confidence, context: CauseContex
         return f"Check whether {min(reading.alerted)} depends on {top.service}. No calls between them were seen."
     may_be_waiting = top.fault in WAITING_FAULTS - {"unknown", "service_down"} and not proof.is_observed
     if may_be_waiting and not reading.components.are_calls_known(top.service):
-        return f"{top.service} may be waiting for an unknown dependency, so list its calls in the topology file."
+        return f"Also check what {top.service} depends on, because it may be waiting for a service that is not known."
     return ""
 
 

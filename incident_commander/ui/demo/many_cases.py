@@ -83,7 +83,7 @@ def standing(played: Played, chosen: Mapping[str, float], path: Path = RESULTS_F
         each.saved_usd(in_force(at_revenue(defaults, chosen, each.requests_per_hour), chosen)) for each in others
     ]
     saved_more = sum(round(each) > round(saved) for each in savings)
-    rank = f"Of {text.counted(len(others), 'other simulated case')}, {saved_more or 'none'} saved more"
+    rank = f"Of {text.counted(len(others), 'other simulated case')}, {saved_more or 'none'} saved more than this one"
     medians = f"The median saving is {text.whole_usd(median(savings))}"
     figures = figures_of(recording.courses, recording.answer)
     times = [_recovery_seconds(each) for each in others if each.has_fault]

@@ -21,8 +21,8 @@ def headline() -> rx.Component:
     return rx.el.section(
         rx.el.p(
             rx.el.span(rx.el.strong(view.title), ", case ", view.seed),
-            provenance(rx.cond(view.origin == "recorded", "recorded", "simulated"), ""),
-            provenance("assumed", "prices and the engineer's times"),
+            provenance(rx.cond(view.origin == "recorded", "recorded", "simulated"), "run"),
+            provenance("assumed", "prices and response times"),
             class_name="demo-eyebrow",
         ),
         rx.el.h2(

@@ -101,7 +101,7 @@ def test_a_store_that_nobody_misses_is_not_down():
 
 def test_a_fault_without_a_proven_link_says_what_to_check():
     diagnosis = found(replace(FAILING, logs=lines("mysql", READ_ONLY, range(-250, 110, 5)), topology=ASSUMED))
-    assert diagnosis.next_question.startswith("Check whether proxy depends on mysql")
+    assert "Check whether proxy depends on mysql." in diagnosis.next_question
 
 
 def test_a_growing_backlog_shows_the_failing_worker_but_no_reason():
