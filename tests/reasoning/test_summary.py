@@ -12,10 +12,11 @@ from incident_commander.reasoning.summary.logs import MAX_PATTERNS
 from incident_commander.reasoning.summary.metrics import MAX_UNCHANGED, metric_item
 from incident_commander.reasoning.summary.summarising import summarise
 from tests.agents.shop import BROKE, CHECKOUT, DATABASE, GATEWAY, Shop, causes, deploy, errors
-from tests.analysis.observations.test_hosts import ALERT, edit, host, stop
+from tests.analysis.observations.test_hosts import ALERT, NOW, at, edit, host, stop
 from tests.telemetry.case_folder.test_hosts import telemetry
 
 from .incident import ALERTING, SEEN
+from .test_hosts import FULL_DISK
 
 SUMMARY = summarise(SEEN, ALERTING, None)
 
@@ -120,6 +121,17 @@ def test_events_on_hosts_are_listed_without_their_diffs():
     }
     assert subjects(summary)[0] == "worker"
     assert "threads = 4" not in summary.model_dump_json()
+
+
+def test_the_state_of_a_host_keeps_its_id_when_its_measurements_change():
+    def state(used_bytes):
+        disk = FULL_DISK | {"samples": [(at(-900).timestamp(), 4e8, 10), (NOW.timestamp(), used_bytes, 10)]}
+        (item,) = of_kind(summarise(telemetry(host("worker", disks=[disk])), {"proxy": ALERT}, None), "fact")
+        return item
+
+    earlier, later = state(9.2e8), state(9.3e8)
+    assert earlier.text != later.text
+    assert earlier.id == later.id
 
 
 def test_a_service_without_telemetry_is_not_called_normal():

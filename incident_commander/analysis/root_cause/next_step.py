@@ -29,8 +29,8 @@ def next_steps(ranking: Ranking, confidence: Confidence, context: CauseContext) 
     top, telemetry = ranking.top, context.reading.telemetry
     is_cause_known = confidence.verdict != "inconclusive"
     sentences = (
-        next((alert.finding for alert in telemetry.alerts if alert.finding), ""),
         _main_step(ranking, confidence, context),
+        next((alert.finding for alert in telemetry.alerts if alert.finding), ""),
         _missing_proof(top, confidence, context) if top and ranking.link != "none" else "",
         revert_step(top, telemetry) if top and is_cause_known else "",
         _second_fault(top, context) if top else "",
@@ -60,7 +60,7 @@ def _missing_proof(top: Hypothesis, confidence: Confidence, context: CauseContex
         return f"Check whether {min(reading.alerted)} depends on {top.service}. No calls between them were seen."
     may_be_waiting = top.fault in WAITING_FAULTS - {"unknown", "service_down"} and not proof.is_observed
     if may_be_waiting and not reading.components.are_calls_known(top.service):
-        return f"Also check what {top.service} depends on, because it may be waiting for a service that is not known."
+        return f"Also check what {top.service} depends on, because it may be waiting for an undiscovered dependency."
     return ""
 
 

@@ -148,7 +148,7 @@ def investigate(
     lines: Annotated[int, typer.Option(min=10_000, max=5_000_000, help="How many lines the logs have.")] = 1_000_000,
     as_json: Json = False,
 ) -> None:
-    """Measure how fast the Investigate tab opens with much telemetry, and what summarising that telemetry delays."""
+    """Measure how fast the Investigate tab opens with large volumes of telemetry, and whether pages are delayed."""
     from ..chaos.servers import NotInstalled
     from ..investigate import investigate_figures
 

@@ -1,12 +1,13 @@
 """Turns abnormal states that have no plot into the items of a summary."""
 
+import re
 from collections.abc import Iterator
 from datetime import datetime
 
 from ...analysis.root_cause.reading import IncidentReading
 from ...domain.telemetry import from_epoch
 from ...domain.telemetry_summary import FactItem, FactOrigin, item_id
-from ...domain.texts.wording import as_sentence
+from ...domain.texts.wording import as_sentence, full_stop
 from ..investigation.hosts.sections import notable_facts
 from ..investigation.operations import compared_operations
 from ..masking import Masks
@@ -15,6 +16,10 @@ from .texts import shown
 from .weights import DEFECT_WEIGHT, ERROR_WEIGHT, ROUTINE_WEIGHT
 
 MAX_FACTS = 40
+_TIME_OF_DAY = re.compile(r"(?<= )\d\d:\d\d:\d\d\b")
+"""Matches the times in a host's facts. They name no zone, because a model reads everything in UTC."""
+_DETAILS = re.compile(r"(?: \(|;|,| uses | is \d| has \d).*")
+"""Matches the measurements at the end of a host's state, which differ from one check to the next."""
 _ORIGINS: dict[str, FactOrigin] = {"host": "host", "traces": "traces", "alerts": "alerts"}
 """The origin of an observation of each signal. Observations of metrics and logs belong to other items."""
 
@@ -45,13 +50,14 @@ def _observed(reading: IncidentReading, masks: Masks) -> Iterator[FactItem]:
 def _on_hosts(reading: IncidentReading, onset: datetime, masks: Masks) -> Iterator[FactItem]:
     for fact in notable_facts(reading.telemetry, onset):
         if fact.at is None:
-            text = shown(as_sentence(fact.text), masks)
+            text = shown(full_stop(_TIME_OF_DAY.sub(r"\g<0> UTC", fact.text)), masks)
+            subject = _DETAILS.sub("", text)
             yield FactItem(
-                id=item_id("host state", fact.component, fact.topic, "".join(filter(str.isalpha, text))),
+                id=item_id("host state", fact.component, fact.topic, subject),
                 service=fact.component,
                 weight=ROUTINE_WEIGHT,
                 origin="host",
-                text=text,
+                text=as_sentence(text) if text.startswith(("the ", "a ")) else text,
             )
 
 

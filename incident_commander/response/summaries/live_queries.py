@@ -83,7 +83,9 @@ class LiveQueries:
                     async with asyncio.timeout(MAX_QUERY_SECONDS):
                         seen = await sources.read(query.signal, service, earlier)
                 except TimeoutError:
-                    raise QueryRefused("The source did not answer in time. Try again, or search less time.") from None
+                    raise QueryRefused(
+                        "The data source timed out. Try again, or select a shorter time range."
+                    ) from None
             found = await asyncio.to_thread(found_in, seen, service, query, onset)
         if found.items:
             result = TelemetrySummary(window=seen.window, onset=onset, items=found.items, is_partial=True)

@@ -28,8 +28,8 @@ def assumptions() -> rx.Component:
     return folded_panel(
         "Assumptions",
         muted(
-            "Price changes apply immediately. If you change a time, run the simulation again. If you do not enter "
-            "the cost of failed and slow requests, it is calculated from the revenue."
+            "Price changes apply immediately. If you change one of the engineer's response times, run the simulation "
+            "again. If you do not enter the cost of failed and slow requests, it is calculated from the revenue."
         ),
         rx.el.h3("Prices"),
         _fields("price"),

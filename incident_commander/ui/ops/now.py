@@ -132,7 +132,7 @@ def _plots() -> rx.Component:
             rx.cond(plots[1:], expandable("More plots", rx.el.div(rx.foreach(plots[1:], plot), class_name="plots"))),
             rx.el.p(
                 provenance(about.source_kind, about.source),
-                "The plots end at the last check.",
+                "The plots end at the latest check.",
                 class_name="row-meta",
             ),
             id="plots",

@@ -41,7 +41,7 @@ def _alternative(row: AlternativeRow) -> rx.Component:
         rx.el.h3("Each agent's score, from 0 to 1"),
         rx.el.ul(rx.foreach(row.scores, _score), class_name="scores"),
         rx.el.p(
-            "An agent sees only part of the data, so the plan that it votes for can have a low score.",
+            "Each agent sees only part of the data, so it may vote for a plan that has a low overall score.",
             class_name="note",
         ),
         rx.el.h3(rx.cond(row.chosen, "Why it was chosen", "Why it was not chosen")),

@@ -81,7 +81,7 @@ def _abnormal(summary: TelemetrySummary) -> str:
 def _normal(summary: TelemetrySummary) -> str:
     normal = [service for service in summary.services if service.state == "normal"]
     if not normal:
-        return "No service is known to be normal."
+        return "No service is known to be healthy."
     return f"Nothing stands out in what was read from {some_names([service.name for service in normal])}."
 
 

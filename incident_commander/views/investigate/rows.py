@@ -208,7 +208,7 @@ def _log_figures(item: LogItem, axis: Axis) -> str:
 def _totals(item: LogItem) -> str:
     since = f"Since the onset: {text.counted(item.since, 'line')}."
     if item.before is None:
-        return f"{since} No earlier log was read, so these lines may be usual."
+        return f"{since} No earlier logs were collected for comparison, so these lines may be normal."
     return f"Before the onset: {text.counted(item.before, 'line')}. {since}"
 
 

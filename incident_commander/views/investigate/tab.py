@@ -108,13 +108,13 @@ def precedence(data: IncidentData, *, awaits_approval: bool) -> Precedence:
 
 def _why_nothing(data: IncidentData, address: Address) -> tuple[str, str]:
     if data.record.incident.risk is not None:
-        return "There is nothing to investigate", "This page follows the fix of a risk, and is not an incident."
+        return "There is nothing to investigate", "This page tracks a fix for a predicted outage, not an incident."
     if data.is_blind:
         return "There is no telemetry for this incident", ""
     if _is_being_summarised(data):
         return "The telemetry is being read", "Metrics, logs and changes appear here when the diagnosis has finished."
     if address.within is not None:
-        return "There is no telemetry that you can read", f"{_ONLY_OWN_SERVICES} Sign in, or ask an admin for a role."
+        return "You do not have access to this telemetry", f"{_ONLY_OWN_SERVICES} Sign in, or ask an admin for a role."
     return "No telemetry is stored for this incident", "This does not mean that its services were healthy."
 
 
@@ -134,7 +134,7 @@ def _notices(data: IncidentData, summary: TelemetrySummary, selection: Selection
     if selection.address.within is not None:
         notices.append(_ONLY_OWN_SERVICES)
     if selection.period and not axis.is_selected:
-        notices.append("No telemetry is stored for the time range in this link, so all of the stored time is shown.")
+        notices.append("No telemetry is stored for the time range in this link, so the full time range is shown.")
     if selection.item and summary.item(selection.item) is None:
         notices.append(_NOT_FOUND)
     return tuple(notices)

@@ -110,8 +110,8 @@ def _origin(calls: Sequence[Usage], answered: Sequence[Usage]) -> Origin:
 
 def _note(origins: set[Origin]) -> str:
     notes: dict[Origin, str] = {
-        "recorded": "Recorded answers came from AWS.",
-        "emulated": "Emulated requests went to a stand-in, not AWS, and contributed no answers.",
+        "recorded": "Responses labelled Recorded came from AWS.",
+        "emulated": "Emulated requests went to a mock server, not AWS, and contributed nothing.",
     }
     said = text.paragraph(*(note for origin, note in notes.items() if origin in origins))
     return said or "No request was answered by AWS. The agents' analysis ran locally."

@@ -258,7 +258,7 @@ def test_an_empty_tab_says_why():
     assert investigate_view(data_of(empty, status="open"), address).nothing == "The telemetry is being read"
     assert investigate_view(data_of(empty), address).nothing == "No telemetry is stored for this incident"
     limited = replace(address, within=("cart",))
-    assert investigate_view(data_of(empty), limited).nothing == "There is no telemetry that you can read"
+    assert investigate_view(data_of(empty), limited).nothing == "You do not have access to this telemetry"
     assert tab(SUMMARY.updated({"is_partial": True})).notices[0].startswith("Only the plots and changes")
 
 

@@ -74,7 +74,7 @@ def fails_by_itself(candidate: Candidate, context: CauseContext) -> Iterator[Clu
         new_share *= 1.0 - context.explained[candidate].share
     if any(lead.rule == "stated_fault" for lead in context.leads.all_for(service, candidate.fault)):
         # The lead has quoted the observation already.
-        what = f"No fault that was seen in a dependency explains this: {main.claim}."
+        what = f"Not explained by any fault observed in a dependency: {main.claim}."
         yield Clue(main.signal, what, strength * new_share, main.since, main.is_hint)
     else:
         yield _clue_of(main, strength * new_share)

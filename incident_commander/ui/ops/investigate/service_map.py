@@ -24,7 +24,7 @@ def service_map() -> rx.Component:
     )
     shown = panel(
         "Services",
-        _group("troubled", rx.cond(services.drawn, "Abnormal, not on the map", "Abnormal"), services.troubled),
+        _group("troubled", rx.cond(services.drawn, "Abnormal, with no known calls", "Abnormal"), services.troubled),
         rx.cond(services.drawn, drawing),
         _group("others", "Other services", services.others),
         _group("hosts", "Hosts", services.hosts),

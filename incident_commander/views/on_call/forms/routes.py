@@ -33,7 +33,7 @@ def route_form(draft: Draft, subject: str) -> Form:
         select("repeat", "Repeat the steps", repeat, ({repeat: f"{repeat} times"} | _REPEATS).items()),
         FormField(
             name="page_risks_outside",
-            label="Working hours (optional). A risk pages if its outage is due before they next begin.",
+            label="Working hours (optional). Outside them, a risk pages only if its outage is due before work resumes.",
             value="; ".join(route.get("page_risks_outside", ())),
             example=HOURS_EXAMPLE,
             wide=True,

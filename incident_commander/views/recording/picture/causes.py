@@ -22,7 +22,7 @@ MIN_WEIGHT = 0.5
 FULL_WEIGHT = 6.0
 """The weight of the widest line. The strongest rules give about this much."""
 
-_RESTATEMENT = "No fault that was seen in a dependency explains this"
+_RESTATEMENT = "Not explained by any fault observed in a dependency"
 """The beginning of the evidence that repeats a cause, whose observation is quoted by other evidence."""
 _TIME = re.compile(r" (?:at|since) \d\d:\d\d(?::\d\d)? UTC")
 _SENTENCE = re.compile(r'(?:"[^"]*"|.)+?(?:\.(?= [A-Z\d])|$)', re.DOTALL)
