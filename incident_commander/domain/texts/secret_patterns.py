@@ -4,6 +4,11 @@ import re
 from typing import Final
 
 HIDDEN = "[hidden]"
+_OPENING_QUOTE = r" {1,3}(?P<quote>\\?[\"'`])"
+_GENERATED_VALUE = r"(?=[\w+/.~-]{0,256}\d)(?=[\w+/.~-]{0,256}[A-Za-z])(?P<masked>[^\s\"'`\\\[\]:]{8,256}+)(?!:)"
+"""A value with a digit and a letter, unlike the word in `unexpected token "SELECT"`. An ARN is not such a value."""
+_NAME_OF_SECRET = r"(?:[a-z0-9]{1,15}[./_-]){0,12}[a-z0-9]{1,15}(?P=quote)|\S{1,256} (?:was )?not found"
+"""Short lower-case words, as in the name of a Kubernetes Secret, or anything that was looked up and not found."""
 SECRETS: Final[tuple[tuple[str, re.Pattern[str]], ...]] = (
     (
         "PRIVATE_KEY",
@@ -24,6 +29,17 @@ SECRETS: Final[tuple[tuple[str, re.Pattern[str]], ...]] = (
             r"[\"']?(?P<masked>[^\s\"',;&<>\[\]]{4,256})"
         ),
     ),
+    (
+        "SECRET",
+        re.compile(
+            r"(?i)(?:password|(?<!/)passwd|passphrase|client[ _-]?secret"
+            r"|(?:api|access|secret)[ _-]?key|auth[ _-]?token)"
+            # A quote that is followed by a space or a separator ends a text, as in `msg="no password " user="ana"`.
+            rf"{_OPENING_QUOTE}(?![\s,;)\[\]}}])(?P<masked>(?:(?!(?P=quote))\\?.){{1,256}})"
+        ),
+    ),
+    ("SECRET", re.compile(rf"(?i:token){_OPENING_QUOTE}{_GENERATED_VALUE}")),
+    ("SECRET", re.compile(rf"(?i:secret|credentials?|pwd){_OPENING_QUOTE}(?!{_NAME_OF_SECRET}){_GENERATED_VALUE}")),
 )
 """Each kind of secret with its pattern. If a pattern ends in a group named `masked`, only that group is the secret."""
 SECRET_WORDS = r"passw(?:or)?d|pwd|secret|token|credentials?|signature|(?:api|access|private|routing|secret)[_-]?key"
