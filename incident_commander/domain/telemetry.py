@@ -6,7 +6,7 @@ of them, and they are sent to worker processes.
 
 import hashlib
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from datetime import UTC, datetime
 from itertools import groupby
@@ -178,6 +178,9 @@ class LogRecord:
 
 
 _fields_of_line = attrgetter(*(each.name for each in fields(LogRecord)))
+
+LogSearch = Callable[[LogRecord], bool]
+"""Returns whether a line matches a person's search."""
 
 
 def as_sample(records: Iterable[LogRecord]) -> list[LogRecord]:

@@ -12,7 +12,7 @@ import numpy as np
 from ..agents.case import Case
 from ..domain.base import ServiceName
 from ..domain.ports import Environment, read_or
-from ..domain.telemetry import Details, Gap, LogRecord, MetricSeries, Observations, Signal, Window, as_sample
+from ..domain.telemetry import Details, Gap, LogRecord, LogSearch, MetricSeries, Observations, Signal, Window, as_sample
 from ..domain.texts.stored_reasons import lacks_source
 from ..ingest.stages import changes_for
 from ..reasoning.investigation.source_queries import MAX_QUERIED_ITEMS
@@ -31,12 +31,14 @@ class WiderTelemetry:
 
     Attributes:
         metric_words: See `Suspect`.
+        log_search: The search of a person's query, or None for a model's query.
     """
 
     case: Case
     environment: Environment
     screen: Screen | None = None
     metric_words: tuple[str, ...] = ()
+    log_search: LogSearch | None = None
 
     @property
     def signals(self) -> frozenset[Signal]:
@@ -100,8 +102,10 @@ class WiderTelemetry:
             read = Counter(own) | Counter(each for each in older if component in (None, each.service))
             new = list((read - Counter(seen.logs)).elements())
             added = sorted((*new, *without_copies(on_hosts, (*seen.logs, *new))), key=lambda each: each.at)
-            kept = newest(added, "logs", gaps)
-            return tuple(sorted((*(kept if kept is added else as_sample(kept)), *seen.logs), key=lambda each: each.at))
+            # A line of the first sample no longer counts as sampled if the source has now returned all such lines.
+            read_again = {each: each for each in own} if self.log_search else {}
+            known = (read_again.get(each, each) for each in seen.logs) if read_again else seen.logs
+            return tuple(sorted((*newest_lines(added, gaps, self.log_search), *known), key=lambda each: each.at))
 
         return replace(seen, logs=await asyncio.to_thread(merged))
 
@@ -160,6 +164,19 @@ def newest(oldest_first: Sequence[T], signal: Signal, gaps: list[Gap]) -> Sequen
     reason = f"the query found {len(oldest_first):,} more items, and only the newest {MAX_QUERIED_ITEMS:,} are used"
     gaps.append(Gap(signal=signal, reason=reason, remedy="query one component, or a shorter time"))
     return oldest_first[-MAX_QUERIED_ITEMS:]
+
+
+def newest_lines(oldest_first: Sequence[LogRecord], gaps: list[Gap], search: LogSearch | None) -> Sequence[LogRecord]:
+    """Limit log lines as `newest` does, but first leave out those that do not match a search."""
+    if len(oldest_first) <= MAX_QUERIED_ITEMS:
+        return oldest_first
+    matching = list(filter(search, oldest_first))
+    if len(matching) > MAX_QUERIED_ITEMS:
+        return as_sample(newest(matching, "logs", gaps))
+    # Some of the others are kept, because they show when the service was logging.
+    wanted = set(matching)
+    others = [each for each in oldest_first if each not in wanted]
+    return sorted((*matching, *others[len(oldest_first) - MAX_QUERIED_ITEMS :]), key=lambda each: each.at)
 
 
 def _joined(parts: Iterable[MetricSeries]) -> tuple[MetricSeries, ...]:

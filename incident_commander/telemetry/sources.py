@@ -24,9 +24,10 @@ from ..domain.ports import (
     TracesPort,
 )
 from ..domain.risk import CapacityPort
-from ..domain.telemetry import Change, Window
+from ..domain.telemetry import Change, LogSearch, Window
 from .hosts.capacities import HostCapacities
 from .hosts.source import HostsSource
+from .log_files.source import LogFilesSource
 from .merging import MergedChanges, MergedLogs, MergedMetrics, MergedTopology, MergedTraces, PlacedMetrics
 from .named_changes import NamedChanges
 from .prometheus import PrometheusSource
@@ -119,6 +120,14 @@ class Sources:
         ports = tuple(source for source in self.every if isinstance(source, CapacityPort))
         topology = MergedTopology(self.topology) if self.topology else NoTelemetry()
         return (*ports, HostCapacities(self.hosts, topology)) if self.hosts else ports
+
+    def searching(self, search: LogSearch) -> "Sources":
+        """Return these sources with a search that log files and hosts apply before they sample their lines.
+
+        Log servers never get the search. They match unmasked text, so their answers would reveal masked values.
+        """
+        logs = tuple(each.searching(search) if isinstance(each, LogFilesSource) else each for each in self.logs)
+        return replace(self, logs=logs, hosts=self.hosts.searching(search) if self.hosts else None)
 
     def followed_by(self, later: "Sources") -> "Sources":
         """Return these sources with the metrics, logs, traces and topology sources of `later` appended."""

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Collection
 from dataclasses import replace
+from functools import partial
 
 from ...access.attempts import ClientLimit
 from ...access.rights import Rights
@@ -21,9 +22,10 @@ from ...telemetry.hosts.series import host_details
 from ...telemetry.sources import Sources, connected
 from ...telemetry.unconfigured import blindfolded
 from ..details import suspect_named
+from ..observe import LOOKBACK
 from ..stage_context import load_record
 from ..stages import Stages
-from ..wider_telemetry import WiderTelemetry, newest
+from ..wider_telemetry import WiderTelemetry, newest_lines
 from .searching import Found, LiveQuery, found_in
 from .storage import load_collected, store_queried
 
@@ -73,13 +75,14 @@ class LiveQueries:
         policy = (await self._environments.environment(None)).policy
         self._admit(person)
         async with self._places:
-            async with connected(self._connect, policy) as environment:
+            async with connected(partial(self._sources_for, query), policy) as environment:
                 try:
                     case = await self._case(record, environment, query)
                     service = _service_named(query.service, known, case.observations)
-                    case = await asyncio.to_thread(_of_service, case, service)
-                    sources = WiderTelemetry(case, environment, metric_words=query.words)
-                    earlier = earlier_window(case.observations.window, onset, query.minutes) if query.minutes else None
+                    case = await asyncio.to_thread(_of_service, case, service, query)
+                    sources = WiderTelemetry(case, environment, metric_words=query.words, log_search=query.matches_line)
+                    window = case.observations.window
+                    earlier = earlier_window(window, window.start + LOOKBACK, query.minutes)
                     async with asyncio.timeout(MAX_QUERY_SECONDS):
                         seen = await sources.read(query.signal, service, earlier)
                 except TimeoutError:
@@ -91,6 +94,10 @@ class LiveQueries:
             result = TelemetrySummary(window=seen.window, onset=onset, items=found.items, is_partial=True)
             await store_queried(database, incident_id, result)
         return replace(found, gaps=_gaps(seen, query))
+
+    def _sources_for(self, query: LiveQuery) -> Sources:
+        sources = self._connect()
+        return sources.searching(query.matches_line) if query.signal == "logs" and query.words else sources
 
     def _admit(self, person: str) -> None:
         if self._places.locked():
@@ -129,11 +136,11 @@ def _service_named(name: str, known: Collection[ServiceName], seen: Observations
     return ServiceName(service)
 
 
-def _of_service(case: Case, service: ServiceName) -> Case:
+def _of_service(case: Case, service: ServiceName, query: LiveQuery) -> Case:
     """Return a case with only the lines of one service, and with the series that its hosts report."""
     seen = case.observations
     gaps = list(seen.gaps)
-    lines = newest([each for each in seen.logs if each.service == service], "logs", gaps)
+    lines = newest_lines([each for each in seen.logs if each.service == service], gaps, query.matches_line)
     on_hosts = host_details(seen.hosts, [suspect_named(service, seen)], seen.window, seen.metrics)
     own = replace(seen, logs=tuple(lines), discovered=on_hosts.discovered, constant=on_hosts.constant, gaps=tuple(gaps))
     return replace(case, observations=own)

@@ -32,7 +32,7 @@ class LiveQuery(Value):
     Attributes:
         search: The words to look for, where `a b|c` matches what has both a and b, or has c. It is never sent to a
             source.
-        minutes: How long before the onset to begin, if that is earlier than the incident's usual window.
+        minutes: How long before the alert to begin, if that is earlier than the incident's usual window.
     """
 
     signal: Literal["logs", "metrics"]
@@ -45,6 +45,10 @@ class LiveQuery(Value):
         """The words of the search, in lower case."""
         return tuple(self.search.casefold().replace("|", " ").split())
 
+    def matches_line(self, line: LogRecord) -> bool:
+        """Return whether a log line matches the search when it is masked."""
+        return matches(self.search, " ".join((line.level, line.message, *map("=".join, line.attributes))))
+
 
 @dataclass(frozen=True, slots=True)
 class Found:
@@ -52,11 +56,11 @@ class Found:
 
     Attributes:
         window: The time range that was searched.
-        read, matched: The number of series or lines that were searched, and of those that match.
+        read, matched: The number of series or lines that the sources returned, and of those that match.
         is_cut: Whether `items` holds only some of the matches.
         has_only_errors: Whether the source returned no lines other than warnings and errors.
         has_only_standard_metrics: Whether the source returned no other metrics of the service.
-        is_sampled: Whether the source has more lines than were searched, or may have.
+        is_sampled: Whether the source has, or may have, matching lines that it did not return.
     """
 
     items: tuple[Item, ...]
@@ -97,7 +101,7 @@ def _metrics(seen: Observations, service: ServiceName, query: LiveQuery, onset: 
 
 def _logs(seen: Observations, service: ServiceName, query: LiveQuery, onset: datetime) -> Found:
     own = tuple(each for each in seen.logs if each.service == service)
-    matching = {id(each) for each in own if matches(query.search, _searched_text(each))}
+    matching = {id(each) for each in own if query.matches_line(each)}
     patterns = log_items(replace(seen, logs=own), onset, is_wanted=lambda line: id(line) in matching)
     return Found(
         items=tuple(_of_search(each, query) for each in patterns[:MAX_FOUND_ITEMS]),
@@ -108,10 +112,6 @@ def _logs(seen: Observations, service: ServiceName, query: LiveQuery, onset: dat
         has_only_errors=bool(own) and all(map(is_complaint, own)),
         is_sampled=any(each.is_sampled for each in own),
     )
-
-
-def _searched_text(line: LogRecord) -> str:
-    return " ".join((line.level, line.message, *map("=".join, line.attributes)))
 
 
 def _of_search(item: LogItem, query: LiveQuery) -> LogItem:

@@ -4,14 +4,15 @@ import asyncio
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 
 from ...domain.base import ServiceName
 from ...domain.discovery.host_programs import has_role, template_of
 from ...domain.hosts import JOURNAL, HostLog, HostReport, HostState
-from ...domain.telemetry import Gap, LogRecord, Window, as_sample, from_epoch
+from ...domain.telemetry import Gap, LogRecord, LogSearch, Window, as_sample, from_epoch
 from ...domain.texts.messages import some_of
 from ...hosts.client import ListedHost, ProbeFailed
-from ..log_files.entries import Entry, sample
+from ..log_files.entries import Entry, sample_with_matches
 from ..log_files.reading import MOST_COMPLAINTS, MOST_OTHERS
 from ..log_parsing.levels import COMPLAINTS
 from ..log_parsing.lines import read_line
@@ -38,6 +39,7 @@ class HostLogs:
 
     Attributes:
         services: The services whose logs are wanted, the most important first.
+        search: A person's search, which is applied before the lines are sampled.
     """
 
     host: ListedHost
@@ -45,6 +47,7 @@ class HostLogs:
     report: HostReport
     services: Sequence[ServiceName]
     window: Window
+    search: LogSearch | None = None
     gaps: list[Gap] = field(default_factory=list)
     _fetched: dict[str, FetchedLog] = field(default_factory=dict)
 
@@ -114,10 +117,11 @@ class HostLogs:
         for service, entries in self._entries_by_service(log, fetched).items():
             complaints = [each for each in entries if each.level in COMPLAINTS]
             others = [each for each in entries if each.level not in COMPLAINTS]
+            is_match = partial(_is_match, self.search, service) if self.search else None
             for some, limit in ((complaints, MOST_COMPLAINTS), (others, MOST_OTHERS)):
-                kept = sample(some, limit // hosts_per_service.get(service, 1))
+                kept, is_cut = sample_with_matches(some, limit // hosts_per_service.get(service, 1), is_match)
                 records = [_record(each, service, source) for each in kept]
-                yield from as_sample(records) if is_sampled or len(kept) < len(some) else records
+                yield from as_sample(records) if is_sampled or is_cut else records
 
     def _entries_by_service(self, log: HostLog, fetched: FetchedLog) -> dict[ServiceName, list[Entry]]:
         """Return the entries in the window, on the server's clock."""
@@ -153,6 +157,10 @@ class HostLogs:
             names = some_of([_described(each) for each in logs], MAX_NAMED_LOGS)
             reason = f"{names} on {self.state.name} could not be read: {reason}"
             self.gaps.append(Gap(signal="logs", reason=reason, remedy=remedy))
+
+
+def _is_match(search: LogSearch, service: ServiceName, entry: Entry) -> bool:
+    return search(_record(entry, service, source=""))
 
 
 def _record(entry: Entry, service: ServiceName, source: str) -> LogRecord:

@@ -5,14 +5,16 @@ import math
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from copy import copy
 from datetime import datetime
+from typing import Self
 
 from ...domain.alert import Alert
 from ...domain.base import ServiceName, utc_now
 from ...domain.discovery.host_topology import HostsInTopology, with_hosts
 from ...domain.hosts import HostState
 from ...domain.ports import HostsReading, read_or
-from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, Topology, Window
+from ...domain.telemetry import Change, Gap, Incomplete, LogRecord, LogSearch, Topology, Window
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
 from ...hosts.client import Fleet, ListedHost
@@ -51,6 +53,13 @@ class HostsSource:
         self._reports = Reports(now)
         self._chunks = LogChunks()
         self._last = LastSeen("hosts")
+        self._search: LogSearch | None = None
+
+    def searching(self, search: LogSearch) -> Self:
+        """Return a copy of this source that searches the log lines before it samples them."""
+        source = copy(self)
+        source._search = search
+        return source
 
     async def read(self, topology: Topology, alerts: Sequence[Alert], window: Window) -> HostsReading:
         """Read the hosts that matter to some alerts. See `HostsPort`."""
@@ -82,7 +91,7 @@ class HostsSource:
         """Return the log lines of some services on hosts that `read` has returned. See `HostsPort`."""
         listed, wanted = await self.listed([]), set(services)
         readings = [
-            HostLogs(listed[each.name], each, each.report, services, window)
+            HostLogs(listed[each.name], each, each.report, services, window, self._search)
             for each in hosts
             if each.report
             and each.name in listed

@@ -3,7 +3,7 @@
 import math
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -69,6 +69,22 @@ def sample(entries: list[Entry], most: int) -> list[Entry]:
     rare = {group[0] for group in sorted(similar.values(), key=len)[: most // 5]}
     even = [entry for group in similar.values() for entry in group][:: math.ceil(len(entries) / (most - len(rare)))]
     return [*even, *sorted(rare.difference(even))]
+
+
+def sample_with_matches(
+    entries: list[Entry], most: int, is_match: Callable[[Entry], bool] | None
+) -> tuple[list[Entry], bool]:
+    """Return a sample, and whether it lacks entries that are wanted. Without a search, all entries are wanted.
+
+    The matches of a search have a limit of their own, so that the other entries cannot displace them.
+    """
+    if is_match is None or len(entries) <= most:
+        return sample(entries, most), len(entries) > most
+    matching: list[Entry] = []
+    others: list[Entry] = []
+    for entry in entries:
+        (matching if is_match(entry) else others).append(entry)
+    return [*sample(matching, most), *sample(others, most)], len(matching) > most
 
 
 def _grouped(lines: Iterable[Line]) -> Iterator[_OpenEntry]:

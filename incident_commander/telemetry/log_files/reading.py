@@ -12,13 +12,13 @@ from itertools import chain, pairwise
 from typing import BinaryIO
 
 from ...domain.base import ServiceName
-from ...domain.telemetry import Gap, LogRecord
+from ...domain.telemetry import Gap, LogRecord, LogSearch
 from ..log_parsing.levels import COMPLAINTS
 from ..log_parsing.lines import read_line
 from ..source import SourceState, State
 from ..topology_file import LogPattern
 from .dates import TimeStyle
-from .entries import Entry, entries_of, sample
+from .entries import Entry, entries_of, sample_with_matches
 from .files import content, is_compressed, is_old_archive, listed
 from .journal import journal
 from .seeking import MOST_BYTES, PARTS, Log
@@ -47,8 +47,15 @@ class LogScan:
     """
 
     def __init__(
-        self, service: ServiceName, patterns: Sequence[LogPattern], units: Sequence[str], deadline: float
+        self,
+        service: ServiceName,
+        patterns: Sequence[LogPattern],
+        units: Sequence[str],
+        deadline: float,
+        search: LogSearch | None = None,
     ) -> None:
+        self._search = search
+        self._matches: set[Entry] = set()
         self._service, self._units, self._deadline = service, units, deadline
         # A file that matches several patterns is read once, so those that state a zone or a format come first.
         self._patterns = sorted(patterns, key=lambda pattern: not (pattern.time_zone or pattern.time_format))
@@ -93,6 +100,7 @@ class LogScan:
             found = Counter[Entry]()
             for entry in self._file(path, name, pattern, start, end):
                 found[entry] += 1
+                self._note_match(entry)
                 yield
             logs[name] |= found  # a file that is being copied or compressed exists twice, but counts once
         return [entry for entries in logs.values() for entry in entries.elements()]
@@ -154,6 +162,7 @@ class LogScan:
                     self._gap(f"{name} has too many entries in the time range, so it was sampled", _NARROW)
                 for entry in entries_of(lines, first, last):
                     found.append(entry)
+                    self._note_match(entry)
                     yield
             # journalctl succeeds and prints nothing if there is no journal, or if the user may not read it.
             self._check_units()
@@ -173,17 +182,25 @@ class LogScan:
     def _note_newest(self, name: str, description: str, state: State) -> None:
         self.newest.append(SourceState("log", state, f"{name} ({self._service}): {description}"))
 
+    def _note_match(self, entry: Entry) -> None:
+        """Search an entry as soon as it is read, so that the deadline also limits the search."""
+        if self._search and self._search(self._record(entry)):
+            self._matches.add(entry)
+
     def _keep(self, source: str, found: list[Entry]) -> None:
         complaints = [each for each in found if each.level in COMPLAINTS]
         others = [each for each in found if each.level not in COMPLAINTS]
-        if len(complaints) > MOST_COMPLAINTS:
-            reason = f"{self._service} logged {len(complaints):,} warnings and errors, so they were sampled"
-            self._gap(reason, "look at the log itself for exact counts")
+        is_match = self._matches.__contains__ if self._search else None
         for entries, most in ((complaints, MOST_COMPLAINTS), (others, MOST_OTHERS)):
-            is_sampled = self._has_skipped or len(entries) > most
-            for entry in sample(entries, most):
-                read = read_line(entry.text, datetime.fromtimestamp(entry.at, UTC), self._service)
-                self.records.append(replace(read, level=entry.level, source=source, is_sampled=is_sampled))
+            kept, is_cut = sample_with_matches(entries, most, is_match)
+            if is_cut and entries is complaints:
+                reason = f"{self._service} logged {len(complaints):,} warnings and errors, so they were sampled"
+                self._gap(reason, "look at the log itself for exact counts")
+            self.records += (self._record(each, source, is_sampled=self._has_skipped or is_cut) for each in kept)
+
+    def _record(self, entry: Entry, source: str = "", *, is_sampled: bool = False) -> LogRecord:
+        read = read_line(entry.text, datetime.fromtimestamp(entry.at, UTC), self._service)
+        return replace(read, level=entry.level, source=source, is_sampled=is_sampled)
 
     def _seconds_left(self) -> float:
         if (left := self._deadline - time.monotonic()) <= 0:

@@ -7,12 +7,14 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from copy import copy
 from itertools import zip_longest
 from pathlib import Path
+from typing import Self
 
 from ...domain.base import ServiceName
 from ...domain.ports import SourceUnavailable
-from ...domain.telemetry import Gap, Incomplete, LogRecord, Window
+from ...domain.telemetry import Gap, Incomplete, LogRecord, LogSearch, Window
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
 from ..source import LastSeen, SourceState, State
@@ -36,6 +38,13 @@ class LogFilesSource:
         self._services = {ServiceName(name): facts for name, facts in services.items() if facts.logs or facts.journal}
         self._folder, self._last = Path(glob.escape(str(folder))), LastSeen("log files")
         self.newest_entries: tuple[SourceState, ...] = ()
+        self._search: LogSearch | None = None
+
+    def searching(self, search: LogSearch) -> Self:
+        """Return a copy of this source that searches the log lines before it samples them."""
+        source = copy(self)
+        source._search = search
+        return source
 
     async def logs(self, window: Window) -> tuple[LogRecord, ...]:
         """Return a window's errors and warnings and a sample of the rest. Raises SourceUnavailable if all logs fail."""
@@ -62,7 +71,7 @@ class LogFilesSource:
     def _scans(self) -> list[LogScan]:
         deadline = time.monotonic() + READ_SECONDS
         return [
-            LogScan(name, [self._absolute(pattern) for pattern in facts.logs], facts.journal, deadline)
+            LogScan(name, [self._absolute(pattern) for pattern in facts.logs], facts.journal, deadline, self._search)
             for name, facts in self._services.items()
         ]
 

@@ -5,6 +5,7 @@ from urllib.parse import urlencode
 from ...domain.base import Value
 from ...domain.texts import wording as text
 from ...response.summaries.searching import Found, LiveQuery
+from ...telemetry.unconfigured import NoTelemetry
 from ..pages.address import Address
 from ..pages.incident_data import IncidentData
 from .selection import Selection
@@ -16,12 +17,13 @@ class SourceQueryView(Value):
     """The form for live queries.
 
     Attributes:
-        is_offered: Whether the incident is real and open, and has a source to query.
+        offers_logs, offers_metrics: Whether the incident is real and open, and the signal has a source to query.
         services: The services that the form suggests. Any other known service can be typed.
         service, log_search, metric_search: The values with which the form opens.
     """
 
-    is_offered: bool = False
+    offers_logs: bool = False
+    offers_metrics: bool = False
     services: tuple[str, ...] = ()
     service: str = ""
     log_search: str = ""
@@ -36,8 +38,10 @@ def source_query_view(data: IncidentData, address: Address) -> SourceQueryView:
     known = (each.name for each in (data.summary.services if data.summary else ()))
     names = dict.fromkeys((*incident.services, *known))
     services = tuple(name for name in names if address.within is None or name.lower() in address.within)
+    has_hosts = data.live.hosts is not None
     return SourceQueryView(
-        is_offered=True,
+        offers_logs=has_hosts or not isinstance(data.live.logs, NoTelemetry),
+        offers_metrics=has_hosts or not isinstance(data.live.metrics, NoTelemetry),
         services=services,
         service=selection.service or next(iter(services), ""),
         log_search=selection.log_search,
@@ -46,15 +50,19 @@ def source_query_view(data: IncidentData, address: Address) -> SourceQueryView:
 
 
 def result_query_string(query: LiveQuery, found: Found) -> str:
-    """Return the query string with which the tab shows what a query has found. It must have found something."""
+    """Return the query string with which the tab shows what a query has found.
+
+    A query without matches selects its search and its time range too, so that no earlier result stays on the page.
+    """
     parameters = {"tab": "investigate", "service": query.service}
     if query.signal == "logs":
         parameters |= {"q": query.search, "more": "logs"}
     else:
         parameters |= {"find": query.search, "metric": ",".join(each.id for each in found.items)}
-    if query.minutes:
+    if query.minutes or not found.items:
         parameters |= {"from": f"{found.window.start.timestamp():.0f}", "to": f"{found.window.end.timestamp():.0f}"}
-    parameters["item"] = found.items[0].id
+    if found.items:
+        parameters["item"] = found.items[0].id
     return urlencode({name: value for name, value in parameters.items() if value}, safe=",")
 
 
@@ -74,13 +82,19 @@ def _matches(query: LiveQuery, found: Found) -> str:
     period = text.duration(found.window.seconds // 60 * 60)
     if not found.read:
         return f"No {query.signal} of {query.service} could be found for the {period} around the incident."
-    read = text.counted(found.read, "log line") if query.signal == "logs" else f"{found.read:,} series"
-    searched = f"Searched {read} of {query.service} over {period}"
+    searched = f"Searched {_what_was_searched(query, found)} of {query.service} over {period}"
     if not query.search:
         return f"{searched}."
     if not found.matched:
         return f"{searched}. Nothing matches “{query.search}”."
     return f"{searched}, and found {found.matched:,} with “{query.search}”."
+
+
+def _what_was_searched(query: LiveQuery, found: Found) -> str:
+    """Logs have no count, because a source that searches its lines does not return all of the others."""
+    if query.signal == "metrics":
+        return f"{found.read:,} series"
+    return "a sample of the logs" if found.is_sampled else "the logs"
 
 
 def _limits(query: LiveQuery, found: Found) -> list[str]:

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from datetime import UTC, datetime, timedelta
 from urllib.parse import parse_qs, parse_qsl, urlsplit
 
 import pytest
@@ -9,6 +10,7 @@ import pytest
 from incident_commander.access.rights import Rights
 from incident_commander.composition import build, running
 from incident_commander.domain.settings import Settings
+from incident_commander.response import wider_telemetry
 from incident_commander.response.summaries import live_queries
 from incident_commander.response.summaries.live_queries import QueryRefused
 from incident_commander.response.summaries.searching import LiveQuery
@@ -64,7 +66,7 @@ async def test_a_search_finds_routine_and_earlier_lines_and_stores_them(team):
     nothing = await search(team, "nightly")
     assert result_text(
         LiveQuery(signal="logs", service="cart", search="nightly"), nothing, may_read_all=True
-    ).startswith("Searched 20 log lines of cart over 1 h")
+    ).startswith("Searched the logs of cart over 1 h")
     assert not nothing.items
     nightly = await search(team, "nightly", minutes=240)
     stored = await summary_of(team.commander, team.id)
@@ -122,6 +124,63 @@ async def test_each_person_and_all_together_have_a_limit(tmp_path, monkeypatch):
         await search(team, "a", person="ben")
         with pytest.raises(QueryRefused, match="Your team has run many queries"):
             await search(team, "a", person="ben")
+
+
+async def page_after(team, text, minutes=0):
+    query = LiveQuery(signal="logs", service="cart", search=text, minutes=minutes)
+    found = await search(team, text, minutes=minutes)
+    address = Address.of(incident_href(team.id), dict(parse_qsl(result_query_string(query, found))))
+    return result_text(query, found, may_read_all=True), await Pages(team.commander.operations, None).page(address)
+
+
+async def test_a_query_without_matches_shows_no_earlier_result(team):
+    _, page = await page_after(team, "nightly", minutes=240)
+    assert page.investigate.logs.rows
+    for text in ("zebra", "nightly"):
+        outcome, page = await page_after(team, text)
+        assert f"Nothing matches “{text}”." in outcome
+        assert not page.investigate.logs.rows
+
+
+async def test_only_a_signal_with_a_source_is_offered(team):
+    _, page = await page_after(team, "packed")
+    assert (page.source_query.offers_logs, page.source_query.offers_metrics) == (True, False)
+
+
+async def test_every_time_range_is_counted_from_the_alert(team):
+    usual, longer = await search(team, "packed"), await search(team, "packed", minutes=180)
+    assert usual.window.start - longer.window.start == timedelta(hours=2)
+
+
+async def test_a_log_server_is_said_to_have_more_lines_only_if_it_has(team, loki):
+    for second in range(400):  # Some of these are also in the sample that is read first.
+        loki.push(time.time() - 2 - second, f"INFO tick {second}", service="cart")
+    outcome, _ = await page_after(team, "tick")
+    assert outcome.endswith("and found 400 with “tick”.")
+    for number in range(1000):
+        loki.push(time.time() - 30, f"INFO tock {number}", service="cart")
+    outcome, _ = await page_after(team, "zebra")
+    assert outcome.startswith("Searched a sample of the logs of cart")
+    assert outcome.endswith("The source may have more lines than it returned.")
+
+
+@pytest.mark.parametrize("max_lines", [20_000, 500])
+async def test_a_log_file_is_searched_before_it_is_sampled(tmp_path, monkeypatch, max_lines):
+    monkeypatch.setattr(wider_telemetry, "MAX_QUERIED_ITEMS", max_lines)
+    at = datetime.now(UTC) - timedelta(minutes=5)
+    lines = (f"{at:%FT%TZ} INFO handled request id={55000 + number} password=hunter2x\n" for number in range(2400))
+    (tmp_path / "cart.log").write_text("".join(lines))
+    (tmp_path / "topology.toml").write_text('[services.cart]\nlogs = ["cart.log"]\n')
+    async with team_in(tmp_path, topology_file=tmp_path / "topology.toml") as team:
+        team.id = await team.incident("cart")
+        for text in ("id=55551", "id=55552", "id=55553"):
+            outcome, page = await page_after(team, text)
+            assert outcome.startswith("Searched the logs of cart")
+            assert outcome.endswith(f"and found 1 with “{text}”.")
+            assert len(page.investigate.logs.rows) == 1
+        right, wrong = await search(team, "hunter2x"), await search(team, "hunter3x")
+        assert (right.matched, right.read, right.is_sampled) == (0, wrong.read, False)
+        assert (await search(team, "handled")).is_sampled
 
 
 def two_worlds(past):

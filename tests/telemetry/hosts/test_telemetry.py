@@ -71,6 +71,18 @@ async def test_syslog_lines_go_to_the_service_in_their_tag_and_no_line_is_read_t
     ]
 
 
+async def test_a_search_is_applied_before_the_lines_are_sampled():
+    system = System(host_with({LOG: [chunk(60, 10, *(f"2026-03-02 11:59:20 INFO id={n}" for n in range(2400)))]}))
+    seen = await system.observed("shop")
+    wanted = {f"INFO id={number}" for number in range(550, 558)}
+
+    searching = system.environment.hosts.searching(lambda line: line.message in wanted)
+    found = await searching.logs(seen.hosts, ["shop"], seen.window)
+
+    assert wanted <= {each.message for each in found if not each.is_sampled}
+    assert await system.environment.hosts.logs(seen.hosts, ["shop"], seen.window) == seen.logs
+
+
 async def test_a_follow_up_asks_only_for_new_lines_and_a_small_answer_holds_few_logs():
     host = host_with({("shop", f"/var/log/{number}.log"): [chunk(900, 840, f"line {number}")] for number in range(5)})
     system = System(host)

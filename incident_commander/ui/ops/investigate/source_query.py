@@ -25,9 +25,9 @@ log = logging.getLogger(__name__)
 _OPENERS = {"logs": "Query the log source", "metrics": "Load other metrics"}
 _STARTS = (
     ("0", "1 hour before the alert"),
-    ("180", "3 hours before the onset"),
-    ("360", "6 hours before the onset"),
-    (str(MAX_RANGE_MINUTES), "24 hours before the onset"),
+    ("180", "3 hours before the alert"),
+    ("360", "6 hours before the alert"),
+    (str(MAX_RANGE_MINUTES), "24 hours before the alert"),
 )
 _INVALID = f"Enter the name of a service, and at most {MAX_SEARCH_LENGTH} characters to search for."
 
@@ -86,11 +86,11 @@ class SourceQueryState(rx.State):
 
 
 async def _answer(incident: IncidentId, form: Form) -> tuple[str, str]:
-    """Return the outcome of a form's query, and the address of what it found. The address may be empty."""
+    """Return the outcome of a form's query, and the address of the page that shows its result."""
     fields = {name: " ".join(str(form.get(name) or "").split()) for name in LiveQuery.model_fields}
     query, who = LiveQuery.model_validate(fields), CALLER.get()
     found = await running().operations.live_queries.run(incident, query, who.name, who.rights)
-    target = f"{incident_href(incident)}?{result_query_string(query, found)}" if found.items else ""
+    target = f"{incident_href(incident)}?{result_query_string(query, found)}"
     return result_text(query, found, may_read_all=who.rights.has("read")), target
 
 
@@ -102,7 +102,7 @@ def source_button(signal: str) -> rx.Component:
         on_click=SourceQueryState.toggle(signal),  # type: ignore[misc]
         aria_expanded=_is_open(signal),
     )
-    return rx.cond(LiveState.source_query.is_offered, button)
+    return rx.cond(_is_offered(signal), button)
 
 
 def source_form(signal: str) -> rx.Component:
@@ -137,7 +137,12 @@ def source_form(signal: str) -> rx.Component:
         class_name=rx.cond(SourceQueryState.has_failed, "control-outcome problem", "control-outcome"),
     )
     content = rx.el.div(for_operators(form, outcome, to="query the source"), id="source-query")
-    return rx.cond(view.is_offered & _is_open(signal), content)
+    return rx.cond(_is_offered(signal) & _is_open(signal), content)
+
+
+def _is_offered(signal: str) -> rx.Var[bool]:
+    view = LiveState.source_query
+    return rx.Var.create(view.offers_logs if signal == "logs" else view.offers_metrics)
 
 
 def _is_open(signal: str) -> rx.Var[bool]:
