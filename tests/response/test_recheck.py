@@ -17,6 +17,7 @@ from incident_commander.domain.base import IncidentId, utc_now
 from incident_commander.domain.change import ReportedChange
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.domain.telemetry import Gap, Snapshot
+from incident_commander.paging.incident_text import next_step
 from incident_commander.paging.silences import SilenceAsked, end_silence, set_silence
 from incident_commander.response import follow_up, lifecycle, stages
 from incident_commander.response.last_check import last_check
@@ -146,7 +147,8 @@ async def test_a_defect_without_a_cure_gets_no_vote_and_is_investigated_again_wh
         assert await watched.half_an_hour_later() == "The defect in the cluster has changed."
     assert (record.incident.status, record.all_ballots) == ("escalated", ())
     for said in (record.status_reason, page(watched, record, "decision").quorum.reason):
-        assert record.diagnosis.cause.defect.fix in said
+        assert said.startswith("No available action can fix this cause")
+    assert record.diagnosis.cause.defect.fix in next_step(record)
 
 
 async def test_a_drill_with_a_faulty_agent_needs_no_telemetry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
