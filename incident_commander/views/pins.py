@@ -10,6 +10,7 @@ from ..domain.telemetry import Window
 from ..domain.telemetry_summary import EventKind, Item, LogItem, MetricItem, TelemetrySummary
 from ..domain.texts import wording as text
 from ..domain.texts.reader_zone import local
+from .investigate.plots import line_count
 from .timeline import TimelineRow
 
 _MAX_QUOTATION_LENGTH = 600
@@ -112,6 +113,5 @@ def _levels(item: MetricItem) -> str:
 
 
 def _counts(item: LogItem) -> str:
-    subject = "A sample of the log" if item.is_sampled else "The log"
-    earlier = "" if item.before is None else f", and {item.before:,} before"
-    return f"{subject} had {text.counted(item.since, 'such line')} after the problem began{earlier}."
+    earlier = "" if item.before is None else f", and {line_count(item.before, item.is_sampled)} before"
+    return f"The pattern had {line_count(item.since, item.is_sampled)} after the problem began{earlier}."

@@ -84,7 +84,7 @@ async def test_a_pin_is_in_the_timeline_at_its_own_time_and_outlasts_the_summary
     assert all(row.kind != "pin" for row in events)
     assert (newest.title, newest.quotation) == ("Deployment in payroll", "salaries")
     assert (oldest.title, oldest.quotation, oldest.actor) == ("Log pattern in cart", HOSTILE, "Pinned by Ada")
-    assert oldest.detail == "The log had 41 such lines after the problem began, and 0 before."
+    assert oldest.detail == "The pattern had 41 lines after the problem began, and 0 lines before."
 
     linked = (await cart.tab("investigate", item="log")).investigate
     assert (linked.focused, [row.quote for row in linked.logs.rows]) == ("log", [HOSTILE])
@@ -94,6 +94,13 @@ async def test_a_pin_is_in_the_timeline_at_its_own_time_and_outlasts_the_summary
     assert (await cart.tab("timeline")).pinned == ("deploy",)
     with pytest.raises(NotPossible, match="no longer in the incident's data"):
         await cart.run("pin", "log")
+
+
+async def test_a_pin_of_a_sampled_pattern_gives_its_counts_as_lower_bounds(cart):
+    await store_summary(cart.database, cart.incident, summary(LOG.updated({"is_sampled": True, "before": 2})))
+    await cart.run("pin", "log")
+    (pin,) = await cart.pins()
+    assert pin.detail == "The pattern had at least 41 lines after the problem began, and at least 2 lines before."
 
 
 @pytest.mark.usefixtures("processes")
@@ -106,7 +113,7 @@ async def test_the_internal_postmortem_has_later_pins_as_text_but_never_stores_t
 
     with reading_in(ZoneInfo("Asia/Tokyo")):
         shown = (await cart.tab("postmortem")).postmortem
-    assert " JST. The log had 41 such lines" in shown.html_after
+    assert " JST. The pattern had 41 lines" in shown.html_after
     assert "JST" not in shown.markdown
     assert shown.markdown.index("## Summary") < shown.markdown.index("## Pinned") < shown.markdown.index("## Key")
     assert "evil.example" not in shown.source

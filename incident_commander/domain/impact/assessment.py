@@ -140,5 +140,5 @@ def _loss_sentence(impact: ServiceImpact) -> str:
         return f"No requests to {impact.service} were lost."
     return (
         f"Up to {text.quantity(impact.worst_share, 'ratio')} of the requests to {impact.service} failed. "
-        f"The loss equals {impact.lost_minutes.text('minutes')} of total outage."
+        f"A total outage would lose as many requests in {impact.lost_minutes.text('minutes')}."
     )

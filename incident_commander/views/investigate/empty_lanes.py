@@ -1,12 +1,28 @@
-"""Says whether a lane is empty because nothing was collected, or because nothing in the collected telemetry matches."""
+"""Says whether a lane is empty because the reader lacks access, nothing was collected, or nothing matches."""
 
 from ...domain.telemetry_summary import ServiceSummary, TelemetrySummary
 from ...domain.texts import wording as text
+from ..pages.telemetry_access import TelemetryAccess
 from .overview import some_names
 from .selection import Selection
 
 NOTHING_MATCHES = "Nothing that is stored matches this selection."
 _KINDS = {"metrics": "metric", "logs": "log"}
+
+
+def why_hidden(access: TelemetryAccess, selection: Selection, signal: str) -> str:
+    """Return a sentence if the reader may see none of the selected `metrics`, `logs` or `changes`."""
+    if access.is_guest and signal == "logs":
+        return "You do not have access to the logs of this incident."
+    if selection.service and not access.includes(selection.service):
+        return f"You do not have access to the {signal} of the selected service."
+    return ""
+
+
+def others_hidden(access: TelemetryAccess, selection: Selection, signal: str) -> str:
+    """Return a sentence if the selection covers services that the reader may not see."""
+    is_partly_hidden = access.is_limited and not selection.service
+    return f"You do not have access to the {signal} of other services." if is_partly_hidden else ""
 
 
 def why_nothing_matches(summary: TelemetrySummary, selection: Selection, signal: str) -> str:

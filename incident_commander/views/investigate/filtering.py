@@ -24,6 +24,13 @@ class Comparison:
     differs: bool
 
 
+def has_changed(item: Item) -> bool:
+    """Return whether an item is shown as abnormal. The top of the tab counts the same items."""
+    if item.kind == "log" and item.trend != "usual":
+        return True
+    return item.kind == "fact" or item.weight > 0
+
+
 def is_in_range(item: Item, axis: Axis) -> bool:
     """Return whether an item has something to show for the selected time range. It has if no range is selected.
 

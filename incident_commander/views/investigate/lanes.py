@@ -9,9 +9,10 @@ from ...domain.base import Value
 from ...domain.telemetry_summary import Item, MetricItem, TelemetrySummary
 from ...domain.texts import wording as text
 from ..local_times import Verbatim
+from ..pages.telemetry_access import TelemetryAccess
 from .axis import Axis
-from .empty_lanes import NOTHING_MATCHES, never_collected, why_nothing_matches
-from .filtering import is_in_range, log_matches, mentions, metric_matches
+from .empty_lanes import NOTHING_MATCHES, never_collected, others_hidden, why_hidden, why_nothing_matches
+from .filtering import has_changed, is_in_range, log_matches, mentions, metric_matches
 from .overview import why_unread
 from .rows import EVENT_NAMES, ItemRow, alert_row, item_row, short_name
 from .selection import Selection
@@ -56,6 +57,7 @@ class Lanes:
     summary: TelemetrySummary
     selection: Selection
     axis: Axis
+    access: TelemetryAccess
 
     def alerts(self, labels: Mapping[str, str]) -> Lane:
         """Return the metrics of the alerts. They are never filtered, because the other rows are compared with them.
@@ -86,8 +88,9 @@ class Lanes:
             if item.began and self.axis.contains(item.began)
         )
         lane = self._lane("changes", stored, found, is_in_time_order=True)
-        empty = NOTHING_MATCHES if stored else "No deployment or restart is known."
-        note = lane.note if lane.rows else text.paragraph(why_unread(self.summary, "changes"), empty)
+        scope = " for the services that you can see" if self.access.is_limited else ""
+        empty = NOTHING_MATCHES if stored else f"No deployment or restart is known{scope}."
+        note = lane.note if lane.rows else self._why_empty("changes", empty)
         return lane.updated({"markers": tuple(markers)[:_MAX_MARKERS], "note": note})
 
     def metrics(self) -> Lane:
@@ -115,7 +118,7 @@ class Lanes:
         matching = [item for item in stored if is_in_range(item, self.axis) and log_matches(item, search)]
         found = [item for item in matching if self.selection.includes_service_of(item)]
         found += (item for item in matching if not self.selection.includes_service_of(item) and mentions(item, service))
-        changed = [item for item in found if search or item.trend != "usual" or self._stands_out(item)]
+        changed = [item for item in found if search or self._stands_out(item)]
         lane = self._lane("logs", stored, found, changed)
         return self._explained(lane, "logs", "No log pattern is new, rising or stopped." if found else "")
 
@@ -128,10 +131,10 @@ class Lanes:
         return self.selection.includes_service_of(item) and is_in_range(item, self.axis)
 
     def _stands_out(self, item: Item) -> bool:
-        return item.weight > 0 or item.id in self.summary.queried
+        return has_changed(item) or item.id in self.summary.queried
 
     def _explained(self, lane: Lane, signal: str, unchanged: str) -> Lane:
-        """Add a note on what is missing. A failure to read comes first, so that it is not mistaken for a quiet system.
+        """Add a note on what is missing.
 
         Args:
             unchanged: What to say if items match the selection but none of them is shown. Empty if none match.
@@ -140,7 +143,14 @@ class Lanes:
         if lane.rows:
             return lane.updated({"note": text.paragraph(missing, lane.note)})
         empty = missing or unchanged or why_nothing_matches(self.summary, self.selection, signal)
-        return lane.updated({"note": text.paragraph(why_unread(self.summary, signal), empty)})
+        return lane.updated({"note": self._why_empty(signal, empty)})
+
+    def _why_empty(self, signal: str, empty: str) -> str:
+        """Explain an empty lane, so that neither hidden data nor a failure to read is mistaken for a quiet system."""
+        if hidden := why_hidden(self.access, self.selection, signal):
+            return hidden
+        others = others_hidden(self.access, self.selection, signal)
+        return text.paragraph(why_unread(self.summary, signal), empty, others)
 
     def _lane(
         self,
@@ -166,7 +176,7 @@ class Lanes:
         wanted = (*self.selection.added, *self.selection.opened, self.selection.item)
         shown += (item for item in stored if item.id in wanted and item.id not in shown_ids)
         return Lane(
-            rows=tuple(item_row(item, self.axis, self.selection) for item in shown),
+            rows=tuple(item_row(item, self.axis, self.selection, self.summary.window) for item in shown),
             note=_left_out(len(others) - MAX_EXPANDED_ROWS) if is_expanded else "",
             more=_more(len(others), is_expanded),
             more_href=self.selection.toggled("more", name),

@@ -5,11 +5,13 @@ from collections.abc import Sequence
 
 from ...domain.base import Value
 from ...domain.telemetry import Gap
-from ...domain.telemetry_summary import ServiceState, TelemetrySummary
+from ...domain.telemetry_summary import Item, ServiceState, TelemetrySummary
 from ...domain.texts import wording as text
 from ...domain.texts.missing_data import failed_and_unconnected
 from ...domain.texts.stored_reasons import lacks_source
 from ...reasoning.summary.weights import ROUTINE_WEIGHT
+from ..pages.telemetry_access import TelemetryAccess
+from .filtering import has_changed
 
 _MAX_NAMES = 4
 _MAX_REASON_CHARACTERS = 140
@@ -21,6 +23,7 @@ class OverviewView(Value):
     """The three lines at the top of the Investigate tab.
 
     Attributes:
+        has_healthy: Whether any service is known to be healthy.
         has_failures: Whether a source failed, as opposed to not being connected.
         gaps: The reason and the remedy for each thing that could not be read, beginning with the failures.
     """
@@ -28,17 +31,19 @@ class OverviewView(Value):
     abnormal: str = ""
     normal: str = ""
     unread: str = ""
+    has_healthy: bool = False
     has_failures: bool = False
     gaps: tuple[str, ...] = ()
 
 
-def overview_view(summary: TelemetrySummary) -> OverviewView:
+def overview_view(summary: TelemetrySummary, access: TelemetryAccess) -> OverviewView:
     """Summarise the telemetry of the whole incident. The filters do not change the result."""
     failed, unconnected = failed_and_unconnected(summary.gaps)
     return OverviewView(
-        abnormal=_abnormal(summary),
-        normal=_normal(summary),
+        abnormal=_abnormal(summary, access),
+        normal=_normal(summary, access),
         unread=_unread(summary, failed, unconnected),
+        has_healthy=bool(_names(summary, "normal")),
         has_failures=bool(failed),
         gaps=tuple(dict.fromkeys(map(_explained, (*failed, *unconnected))))[:_MAX_GAPS],
     )
@@ -61,28 +66,50 @@ def some_names(names: Sequence[str]) -> str:
     return text.listed([*names[: _MAX_NAMES - 1], f"{len(names) - _MAX_NAMES + 1} more"])
 
 
-def _abnormal(summary: TelemetrySummary) -> str:
-    abnormal = [item for item in summary.items if item.weight >= ROUTINE_WEIGHT]
-    counts = Counter[str](item.kind for item in abnormal)
+def _abnormal(summary: TelemetrySummary, access: TelemetryAccess) -> str:
+    """Count the changed rows of the lanes below the alerts, and name the services with the clear changes."""
+    rows = (item for item in summary.items if item.kind in _NOUNS and not (item.kind == "metric" and item.alert))
+    changed = list(filter(has_changed, rows))
+    counts = Counter[str](item.kind for item in changed)
     found = text.listed([text.counted(counts[kind], noun) for kind, noun in _NOUNS.items() if counts[kind]])
-    named = (name for item in abnormal if item.kind != "event" for name in (item.service, item.about) if name)
-    services = some_names(list(dict.fromkeys(named)) or _names(summary, "abnormal"))
-    if found:
-        return f"{found} in {services}." if services else f"{found}."
-    if alerting := some_names([service.name for service in summary.services if service.is_alerting]):
-        return f"An alert fired for {alerting}, but no other metric or log pattern stands out."
-    if services:
-        return f"Something is abnormal in {services}, but no stored metric or log pattern shows it."
+    clear = [item for item in changed if item.weight >= ROUTINE_WEIGHT]
+    if not clear:
+        slight = f"There are slight changes in {found}." if found else ""
+        return text.paragraph(_without_clear_changes(summary, access), slight)
+    services = _services_of(clear)
+    if not services:
+        return f"{found}."
+    if set(_services_of(changed)) == set(services):
+        return f"{found} in {some_names(services)}."
+    return f"{found}, with the clearest changes in {some_names(services)}."
+
+
+def _services_of(items: Sequence[Item]) -> list[str]:
+    return list(dict.fromkeys(name for item in items for name in (item.service, item.about) if name))
+
+
+def _without_clear_changes(summary: TelemetrySummary, access: TelemetryAccess) -> str:
+    alerts = (item.service for item in summary.items if item.kind == "metric" and item.alert and item.service)
+    alerting = [service.name for service in summary.services if service.is_alerting] or list(dict.fromkeys(alerts))
+    if alerting:
+        others = "nothing else that you have access to" if access.is_limited else "no other metric or log pattern"
+        return f"An alert fired for {some_names(alerting)}, but {others} stands out."
+    if services := some_names(_names(summary, "abnormal")):
+        shown = "nothing that you have access to" if access.is_limited else "no stored metric or log pattern"
+        return f"Something is abnormal in {services}, but {shown} shows it."
+    if access.is_limited:
+        return "Nothing stands out in the telemetry that you have access to."
     if not any(service.read for service in summary.services):
         return "Not known, because no service's telemetry was read."
     return "Nothing stands out in the telemetry that could be read."
 
 
-def _normal(summary: TelemetrySummary) -> str:
-    normal = [service for service in summary.services if service.state == "normal"]
-    if not normal:
-        return "No service is known to be healthy."
-    return f"Nothing stands out in what was read from {some_names([service.name for service in normal])}."
+def _normal(summary: TelemetrySummary, access: TelemetryAccess) -> str:
+    if normal := _names(summary, "normal"):
+        return f"Nothing stands out in what was read from {some_names(normal)}."
+    if access.is_limited:
+        return "No service that you can see is known to be healthy."
+    return "No service is known to be healthy."
 
 
 def _unread(summary: TelemetrySummary, failed: Sequence[Gap], unconnected: Sequence[Gap]) -> str:

@@ -71,7 +71,7 @@ def line_plot(trace: MetricTrace, axis: Axis, threshold: float | None = None, *,
     )
 
 
-def bar_plot(counts: MetricTrace, axis: Axis) -> Plot:
+def bar_plot(counts: MetricTrace, axis: Axis, *, is_sampled: bool) -> Plot:
     """Draw the buckets of a log pattern that overlap the axis."""
     places = buckets(counts, axis)
     values = [counts.values[place] for place in places]
@@ -82,13 +82,22 @@ def bar_plot(counts: MetricTrace, axis: Axis) -> Plot:
     counted = ((place, value) for place, value in zip(places, values, strict=True) if value)
     heights = {place: max(_MIN_BAR_HEIGHT, round(HEIGHT * value / most)) for place, value in counted}
     bars = (f"M{_across(counts, place, axis)} {HEIGHT}v-{high}h{width}V{HEIGHT}Z" for place, high in heights.items())
+    highest = line_count(most, is_sampled)
     return Plot(
         area="".join(bars),
-        label=f"Each bar covers {text.duration(counts.interval_seconds)}. The highest has {_lines(most)}.",
-        readings="|".join("" if value is None else _lines(value) for value in values),
+        label=f"Each bar covers {text.duration(counts.interval_seconds)}. The highest has {highest}.",
+        readings="|".join("" if value is None else line_count(value, is_sampled) for value in values),
         first=axis.percent(_time(counts, places[0] + 0.5)),
         step=step,
     )
+
+
+def line_count(count: float, is_sampled: bool) -> str:
+    """Format a number of log lines. The number in a sample is only a lower bound."""
+    lines = text.counted(round(count), "line")
+    if not is_sampled:
+        return lines
+    return f"at least {lines}" if round(count) else "no sampled lines"
 
 
 def quantity(value: float, unit: str) -> str:
@@ -140,7 +149,3 @@ def _across(trace: MetricTrace, place: int, axis: Axis) -> int:
 
 def _step(trace: MetricTrace, axis: Axis) -> float:
     return round(100 * trace.interval_seconds / (axis.end - axis.start), 5)
-
-
-def _lines(count: float) -> str:
-    return text.counted(round(count), "line")

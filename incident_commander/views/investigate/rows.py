@@ -3,14 +3,16 @@
 import re
 
 from ...domain.base import Value, utc_now
+from ...domain.telemetry import Window
 from ...domain.telemetry_summary import EventItem, EventKind, FactItem, FactOrigin, Item, LogItem, MetricItem
 from ...domain.texts import wording as text
 from ..local_times import Verbatim, local_text
 from .axis import Axis
 from .excerpts import excerpt, with_short_words
 from .filtering import best_line, compared, lines_in_range
-from .plots import Plot, bar_plot, line_plot, quantity
+from .plots import Plot, bar_plot, buckets, line_count, line_plot, quantity
 from .selection import Selection
+from .unread import UnreadStretch, unread_stretches
 
 EVENT_NAMES: dict[EventKind, str] = {
     "deploy": "Deployment",
@@ -54,6 +56,7 @@ class ItemRow(Value):
         labels: The labels that distinguish an alert from others of the same name.
         figures: Its values or counts before and since the onset, or those for the selected time range.
         began: The time at which it happened or began to be abnormal. `at` is that time's place on the axis, in percent.
+        unread: The parts of the axis for which it was not read.
         quote: The log line that is shown while the row is closed.
         notes, template, lines: What is shown when the row is opened.
         href, service_href: The addresses that link to this item, and that select its service.
@@ -72,6 +75,7 @@ class ItemRow(Value):
     began: str = ""
     at: float = -1
     plot: Plot = Plot()
+    unread: tuple[UnreadStretch, ...] = ()
     quote: Verbatim = ""
     notes: tuple[str, ...] = ()
     template: Verbatim = ""
@@ -84,14 +88,15 @@ class ItemRow(Value):
     is_added: bool = False
 
 
-def item_row(item: Item, axis: Axis, selection: Selection) -> ItemRow:
-    """Return the row of an item, drawn on the axis."""
+def item_row(item: Item, axis: Axis, selection: Selection, collected: Window) -> ItemRow:
+    """Return the row of an item, drawn on the axis. `collected` is the window of its summary."""
     row = ItemRow(
         id=item.id,
         kind=item.kind,
         service=item.service or "",
         began=axis.clock(item.began) if item.began else "",
         at=axis.percent(item.began.timestamp()) if item.began else -1,
+        unread=unread_stretches(item, axis, collected),
         notes=(f"This points at {item.about}.",) if item.about and item.about != item.service else (),
         href=selection.href(item=item.id),
         service_href=selection.href(service=item.service)
@@ -179,7 +184,7 @@ def _log_row(row: ItemRow, item: LogItem, axis: Axis, selection: Selection) -> I
             "tone": "normal" if item.trend == "usual" else tone,
             "badge": _log_badge(item),
             "figures": _log_figures(item, axis),
-            "plot": bar_plot(item.counts, axis) if item.counts else Plot(),
+            "plot": bar_plot(item.counts, axis, is_sampled=item.is_sampled) if item.counts else Plot(),
             "quote": excerpt(line.text if line else item.template, _MAX_QUOTED_CHARACTERS, search),
             "notes": tuple(filter(None, notes)),
             "template": item.template if "<*>" in item.template or not item.lines else "",
@@ -198,18 +203,20 @@ def _log_badge(item: LogItem) -> str:
 
 
 def _log_figures(item: LogItem, axis: Axis) -> str:
+    if axis.is_selected and item.counts and not buckets(item.counts, axis):
+        return "not read in this range"
     if axis.is_selected and (count := lines_in_range(item, axis)) is not None:
-        return f"{text.counted(count, 'line')} in this range"
+        return f"{line_count(count, item.is_sampled)} in this range"
     if item.trend == "rising":
-        return f"{text.counted(item.since, 'line')} since the onset"
-    return text.counted((item.before or 0) + item.since, "line")
+        return f"{line_count(item.since, item.is_sampled)} since the onset"
+    return line_count((item.before or 0) + item.since, item.is_sampled)
 
 
 def _totals(item: LogItem) -> str:
-    since = f"Since the onset: {text.counted(item.since, 'line')}."
+    since = f"Since the onset: {line_count(item.since, item.is_sampled)}."
     if item.before is None:
         return f"{since} No earlier logs were collected for comparison, so these lines may be normal."
-    return f"Before the onset: {text.counted(item.before, 'line')}. {since}"
+    return f"Before the onset: {line_count(item.before, item.is_sampled)}. {since}"
 
 
 def _event_row(row: ItemRow, item: EventItem) -> ItemRow:

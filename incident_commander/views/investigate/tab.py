@@ -17,6 +17,8 @@ from .service_map import ServiceMap, service_map
 
 _NOT_FOUND = "The linked item is not shown. It is no longer stored, or it belongs to a service that you cannot read."
 _ONLY_OWN_SERVICES = "You see only the services that you have access to."
+_ONLY_PUBLIC = "You see the metrics and changes of this incident's services. You do not have access to anything else."
+_ONLY_QUERIED = "Part of this time range was read only by live queries, so other rows may be missing."
 
 
 class Precedence(Value):
@@ -70,13 +72,13 @@ def investigate_view(data: IncidentData, address: Address) -> InvestigateView:
     summary, selection = data.summary, Selection.of(address)
     if summary is None or not summary.items:
         nothing, detail = _why_nothing(data, address)
-        overview = overview_view(summary) if summary and summary.gaps else OverviewView()
+        overview = overview_view(summary, data.access) if summary and summary.gaps else OverviewView()
         return InvestigateView(nothing=nothing, nothing_detail=detail, overview=overview)
     axis = Axis.of(summary, selection.period)
-    lanes = Lanes(summary, selection, axis)
+    lanes = Lanes(summary, selection, axis, data.access)
     return InvestigateView(
         notices=_notices(data, summary, selection, axis),
-        overview=overview_view(summary),
+        overview=overview_view(summary, data.access),
         services=service_map(summary, selection),
         filters=_filters(selection, axis),
         axis=axis.view(summary.onset, data.record.began_at),
@@ -131,8 +133,12 @@ def _notices(data: IncidentData, summary: TelemetrySummary, selection: Selection
         notices.append("The logs and the other metrics appear here when they have been summarised.")
     elif summary.is_partial:
         notices.append("Only the plots and changes of the diagnosis are stored for this incident, and not its logs.")
-    if selection.address.within is not None:
-        notices.append(_ONLY_OWN_SERVICES)
+    if data.access.is_limited:
+        notices.append(_ONLY_PUBLIC if data.access.is_guest else _ONLY_OWN_SERVICES)
+    if axis.is_selected and (
+        axis.start < summary.window.start.timestamp() or axis.end > summary.window.end.timestamp()
+    ):
+        notices.append(_ONLY_QUERIED)
     if selection.period and not axis.is_selected:
         notices.append("No telemetry is stored for the time range in this link, so the full time range is shown.")
     if selection.item and summary.item(selection.item) is None:

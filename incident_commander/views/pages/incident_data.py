@@ -28,6 +28,7 @@ from ..alerts import latest_by_fingerprint
 from ..limited import Within, events_within
 from .address import BACKTEST
 from .summaries import completed, summary_within
+from .telemetry_access import FULL_ACCESS, TelemetryAccess
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +40,7 @@ class IncidentData:
         alerts: The alerts, or a sample if there are very many. `counts` always covers all of them.
         live: The currently connected environment. It is None unless the incident is real.
         summary: The items of the Investigate tab that the viewer may read. It is None if they were not loaded.
+        access: The access for which the summary was filtered.
     """
 
     name: str
@@ -50,6 +52,7 @@ class IncidentData:
     counts: RuleCounts = field(default_factory=dict)
     live: Environment | None = None
     summary: TelemetrySummary | None = None
+    access: TelemetryAccess = FULL_ACCESS
 
     @property
     def is_blind(self) -> bool:
@@ -70,7 +73,10 @@ class IncidentData:
     def with_summary(self, stored: TelemetrySummary | None, within: Within) -> Self:
         """Return this incident with the summary that a reader of the given services may see."""
         whole = completed(stored, self.record, self.snapshot)
-        return replace(self, summary=summary_within(whole, self.record.incident, within))
+        incident = self.record.incident
+        return replace(
+            self, summary=summary_within(whole, incident, within), access=TelemetryAccess.of(incident, within)
+        )
 
     @classmethod
     async def of_stored(

@@ -23,7 +23,7 @@ from ...domain.telemetry_summary import (
 from ...domain.texts.secret_patterns import redacted
 from ...reasoning.masking import Masks
 from ..limited import Within
-from .address import is_within
+from .telemetry_access import TelemetryAccess
 
 _MAX_CLUES = 3
 _CACHED_LINKS = 512
@@ -38,17 +38,13 @@ def summary_within(summary: TelemetrySummary, incident: Incident, within: Within
 
     A reader who sees the incident only because it is public gets the metrics and events of its services, without links.
     """
-    if within is None:
+    access = TelemetryAccess.of(incident, within)
+    if access.services is None:
         return summary
-    is_guest = not is_within(incident, tuple(within))
-    allowed = {name.lower() for name in incident.established_services if incident.public} if is_guest else set(within)
-
-    def may_read(service: str | None) -> bool:
-        return service is not None and service.lower() in allowed
-
+    allowed, may_read = access.services, access.includes
     others = {each.name.lower() for each in summary.services} - allowed
     items = [_without_others(each, allowed, others) for each in summary.items if may_read(each.service)]
-    if is_guest:
+    if access.is_guest:
         public = (each for each in items if each.kind in ("metric", "event") and each.id not in summary.queried)
         items = [each.updated({"link": "", "source": ""}) for each in public]
     shown = {each.id for each in items}

@@ -67,7 +67,7 @@ def test_the_tab_opens_with_what_changed_and_the_rest_is_one_click_away():
 
 def test_the_overview_puts_failures_before_sources_that_are_not_connected():
     overview = tab().overview
-    assert overview.abnormal == "3 metrics, 2 log patterns and 1 finding in web, db and cache."
+    assert overview.abnormal == "2 metrics, 2 log patterns and 1 finding in db, web and cache."
     assert overview.normal == "Nothing stands out in what was read from mail."
     assert overview.unread == "The log server timed out. No telemetry from search. No source is connected for traces."
 

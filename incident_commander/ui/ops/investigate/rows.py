@@ -4,6 +4,7 @@ import reflex as rx
 
 from ....views.investigate.plots import HEIGHT, WIDTH
 from ....views.investigate.rows import ItemRow, LineRow
+from ....views.investigate.unread import UnreadStretch
 from ...components.icons import icon
 from ..state import LiveState
 from .browser import Wrappable
@@ -51,6 +52,7 @@ def _began(row: ItemRow) -> rx.Component:
 def _details(row: ItemRow) -> rx.Component:
     return rx.el.div(
         cited_in_item(row.id),
+        rx.foreach(row.unread, lambda stretch: rx.el.p(stretch.text)),
         rx.foreach(row.notes, lambda note: rx.el.p(note)),
         rx.cond(row.lines, rx.el.ol(rx.foreach(row.lines, _line), class_name="item-lines")),
         rx.cond(row.template != "", rx.el.p("Pattern: ", rx.el.code(row.template), class_name="muted")),
@@ -79,7 +81,9 @@ def _plot(row: ItemRow) -> rx.Component:
         aria_label=f"Plot. {plot.label}",
     )
     nothing = rx.cond(row.kind == "log", "No counts over time", "No values in this range")
+    nothing = rx.cond(row.unread, "Not read in this range", nothing)
     return rx.el.div(
+        rx.foreach(row.unread, _unread),
         rx.cond(plot.label != "", drawing, rx.el.span(nothing, class_name="lane-empty")),
         rx.el.span(plot.scale, class_name="lane-scale", aria_hidden="true"),
         rx.el.span(class_name="lane-began", custom_attrs={"style": rx.Var.create({"left": f"{row.at}%"})}),
@@ -88,6 +92,16 @@ def _plot(row: ItemRow) -> rx.Component:
         data_readings=plot.readings,
         data_first=plot.first,
         data_step=plot.step,
+    )
+
+
+def _unread(stretch: UnreadStretch) -> rx.Component:
+    return rx.el.span(
+        class_name="lane-unread",
+        role="img",
+        aria_label=stretch.text,
+        title=stretch.text,
+        custom_attrs={"style": rx.Var.create({"left": f"{stretch.left}%", "width": f"{stretch.width}%"})},
     )
 
 

@@ -48,7 +48,11 @@ def _overview() -> rx.Component:
     return rx.el.section(
         rx.el.dl(
             _line("triangle-alert", "Abnormal", overview.abnormal, "abnormal"),
-            _line("check", "Normal", overview.normal, "normal"),
+            rx.cond(
+                overview.has_healthy,
+                _line("check", "Normal", overview.normal, "normal"),
+                _line("minus", "Normal", overview.normal, "unknown"),
+            ),
             _line(
                 "eye-off",
                 "Not read",
