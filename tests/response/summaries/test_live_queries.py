@@ -10,11 +10,12 @@ import pytest
 from incident_commander.access.rights import Rights
 from incident_commander.composition import build, running
 from incident_commander.domain.settings import Settings
+from incident_commander.domain.telemetry_summary import TelemetrySummary
 from incident_commander.response import wider_telemetry
 from incident_commander.response.summaries import live_queries
 from incident_commander.response.summaries.live_queries import QueryRefused
 from incident_commander.response.summaries.searching import LiveQuery
-from incident_commander.response.summaries.storage import load_summary
+from incident_commander.response.summaries.storage import load_summary, store_summary
 from incident_commander.telemetry.prometheus import discovery
 from incident_commander.views.investigate.source_query import result_query_string, result_text
 from incident_commander.views.pages.address import Address, incident_href
@@ -148,7 +149,10 @@ async def test_only_a_signal_with_a_source_is_offered(team):
 
 
 async def test_every_time_range_is_counted_from_the_alert(team):
-    usual, longer = await search(team, "packed"), await search(team, "packed", minutes=180)
+    usual = await search(team, "packed")
+    with_earlier_onset = TelemetrySummary(window=usual.window, onset=usual.window.start + timedelta(minutes=40))
+    await store_summary(team.commander.database, team.id, with_earlier_onset)
+    longer = await search(team, "packed", minutes=180)
     assert usual.window.start - longer.window.start == timedelta(hours=2)
 
 
