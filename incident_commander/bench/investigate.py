@@ -128,7 +128,7 @@ async def _without_limits(database: Database, incident_id: IncidentId, telemetry
 
 
 def _opening(url: str) -> Figure:
-    """Measure how long a new browser tab takes to show a plot and a log pattern."""
+    """Measure how long a new browser tab takes to show a plot and a log pattern. Both must have been read."""
     name, seconds = "the Investigate tab opens", []
     chromium = shutil.which("chromium") or shutil.which("chromium-headless-shell")
     if chromium is None:

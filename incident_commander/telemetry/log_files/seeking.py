@@ -17,6 +17,7 @@ PARTS = 12  # the equal periods that share those bytes if the window has more
 DISORDER_SECONDS = 300  # an access log is out of order, because it has the times at which the requests began
 _PROBED = 5  # so many entries decide a step of the search, so that a stray time does not mislead it
 _BLOCK, _CHUNK = 4096, 2**20
+_SPAN = 2**16  # the bytes between two looks at the deadline; all services take turns, so each span delays every log
 
 
 class Log(NamedTuple):
@@ -48,7 +49,7 @@ class Log(NamedTuple):
             wanted, half = [], MOST_BYTES // PARTS // 2
             for first, last in pairwise(sorted(edges)):
                 wanted += [(first, first + half), (last - half, last)] if last - first > 2 * half else [(first, last)]
-        cuts = (map(self._next_entry, (*range(first, last, _CHUNK), last)) for first, last in wanted)
+        cuts = (map(self._next_entry, (*range(first, last, _SPAN), last)) for first, last in wanted)
         return sorted((span for each in cuts for span in pairwise(each)), reverse=True), is_sampled
 
     def lines(self, first: int, last: int) -> Iterator[Line]:

@@ -22,6 +22,7 @@ from ..topology_file import LogPattern, ServiceFacts
 from .reading import LogScan
 
 READ_SECONDS = 20.0  # anything that is not read by then is reported as a gap
+_PARSE_SECONDS = 0.08  # for the entries that are kept of one service, which are parsed after the reading has ended
 ABANDON_SECONDS = 30.0  # for a read that does not return, for example from a network file system
 _THREADS = ThreadPoolExecutor(2, "log-files")  # not shared, so that a slow disk cannot hold up notifications
 
@@ -69,7 +70,8 @@ class LogFilesSource:
         """Do nothing, because no file stays open between reads."""
 
     def _scans(self) -> list[LogScan]:
-        deadline = time.monotonic() + READ_SECONDS
+        parse_seconds = min(_PARSE_SECONDS * len(self._services), READ_SECONDS / 2)
+        deadline = time.monotonic() + READ_SECONDS - parse_seconds
         return [
             LogScan(name, [self._absolute(pattern) for pattern in facts.logs], facts.journal, deadline, self._search)
             for name, facts in self._services.items()

@@ -14,7 +14,7 @@ from types import SimpleNamespace
 import pytest
 
 from incident_commander.domain.ports import SourceUnavailable
-from incident_commander.telemetry.log_files import files, reading, seeking
+from incident_commander.telemetry.log_files import files, reading
 from incident_commander.telemetry.log_files import source as source_module
 from incident_commander.telemetry.log_files.source import LogFilesSource
 from incident_commander.telemetry.topology_file import ServiceFacts
@@ -151,8 +151,7 @@ async def test_the_limits_on_time_and_memory_are_reported(tmp_path: Path, monkey
 async def test_when_time_runs_out_each_service_has_old_and_new_entries(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(seeking, "_CHUNK", 2**13)
-    seconds = count()  # each look at the clock takes a second
+    seconds = count(step=2)  # each look at the clock takes two seconds
     monkeypatch.setattr(reading, "time", SimpleNamespace(monotonic=lambda: next(seconds)))
     monkeypatch.setattr(source_module, "time", reading.time)
     (tmp_path / "web.log").write_bytes(b"".join(line("ERROR " + "x" * 500, at) for at in range(-400, 400)))

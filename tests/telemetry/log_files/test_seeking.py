@@ -40,7 +40,7 @@ def test_the_search_finds_exactly_the_entries_of_the_window(seed: int) -> None:
     end = start + chance.choice([1, 60, 3600])
     log = Log(lambda length, offset: data[offset : offset + length], len(data), NOW + end)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(seeking, "_CHUNK", 2**15)  # so that a window has several ranges
+        patch.setattr(seeking, "_SPAN", 2**15)  # so that a window has several ranges
         assert texts_in(log, NOW + start, NOW + end) == [text for at, text in entries if start <= at < end]
 
 
