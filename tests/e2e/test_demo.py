@@ -283,6 +283,9 @@ def run(page: Page, scenario: str = SCENARIO, seed: int = SEED) -> None:
     """Run one as a person does, and wait until it is played."""
     expect(page.locator("#saved")).to_be_visible()
     page.locator("#demo-scenario").select_option(scenario)
+    # The server's answer to the choice replaces the case number, so it must arrive before the number is typed.
+    label = page.locator(f"#demo-scenario option[value={scenario}]").text_content()
+    expect(page.locator(".demo-eyebrow strong")).to_have_text(label)
     page.get_by_label("Case number").fill(str(seed))
     page.get_by_role("button", name="Run", exact=True).click()
     expect(page.locator(".demo-eyebrow .provenance[data-kind=simulated]")).to_be_visible(timeout=RUN_MS)

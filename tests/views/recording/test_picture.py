@@ -114,7 +114,7 @@ def test_a_stand_in_is_emulated_and_the_recorded_model_is_not_credited_to_claude
     assert parts.pop("Strands") == ("Local", "Ran the model's investigation")
     assert parts["Claude"] == ("Emulated", "Asked to draft updates")
     assert {origin for origin, _ in parts.values()} == {"Emulated"}
-    assert "not AWS, and contributed no answers" in contributions_view(shipped(LEAKING_DEPLOYMENT)).note
+    assert "not AWS, and contributed nothing" in contributions_view(shipped(LEAKING_DEPLOYMENT)).note
 
 
 def test_only_an_answer_from_aws_counts_as_recorded():
