@@ -22,7 +22,7 @@ from .hosts.facts import HostFact, machine_of
 from .hosts.reading import coverage_notes, facts_about
 from .log_groups import PREFIX, is_complaint, log_groups
 from .log_values import differences, differences_line
-from .matching import matches
+from .matching import matches_masked
 from .metric_lines import LEAD_SECONDS, family_of, importance_of, levels, named, value_text, with_help
 from .object_lines import cluster_lines, resource_lines
 from .operations import compared_operations
@@ -88,7 +88,7 @@ class Reader(BaseModel):
 
     def _matches(self, text: str) -> bool:
         """Search a text. A masked value matches only as a whole, so that nobody can guess it letter by letter."""
-        return matches(self.containing, text, allows_whole_values=True)
+        return matches_masked(self.containing, text, allows_whole_values=True)
 
 
 class _SourceReader(Reader):

@@ -10,7 +10,7 @@ from ...domain.base import ServiceName, Value
 from ...domain.telemetry import Gap, LogRecord, Observations, Window
 from ...domain.telemetry_summary import Item, LogItem, item_id
 from ...reasoning.investigation.log_groups import is_complaint
-from ...reasoning.investigation.matching import matches
+from ...reasoning.investigation.matching import matches_masked
 from ...reasoning.investigation.metric_lines import family_of, importance_of
 from ...reasoning.investigation.source_queries import MAX_RANGE_MINUTES
 from ...reasoning.investigation.telemetry_tools import in_turns
@@ -47,7 +47,7 @@ class LiveQuery(Value):
 
     def matches_line(self, line: LogRecord) -> bool:
         """Return whether a log line matches the search when it is masked."""
-        return matches(self.search, " ".join((line.level, line.message, *map("=".join, line.attributes))))
+        return matches_masked(self.search, " ".join((line.level, line.message, *map("=".join, line.attributes))))
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +83,7 @@ def _metrics(seen: Observations, service: ServiceName, query: LiveQuery, onset: 
     """Return the matching series. Those with exactly the given name come first, and then the largest changes."""
     every = (*seen.metrics, *seen.discovered, *seen.instances, *seen.constant)
     own = [each for each in every if each.service == service and each.values.size]
-    matching = [each for each in own if matches(query.search, f"{each.metric} {each.instance}")]
+    matching = [each for each in own if matches_masked(query.search, f"{each.metric} {each.instance}")]
     matching.sort(key=lambda each: (family_of(each)[1].casefold() not in query.words, -importance_of(each, onset)))
     chosen = in_turns(matching, family_of, _SERIES_PER_METRIC)[:MAX_FOUND_ITEMS]
     masks = Masks()
@@ -116,7 +116,7 @@ def _logs(seen: Observations, service: ServiceName, query: LiveQuery, onset: dat
 
 def _of_search(item: LogItem, query: LiveQuery) -> LogItem:
     """Tell an item that counts only some lines of a pattern from the item of the whole pattern."""
-    if matches(query.search, f"{item.level} {item.template}"):
+    if matches_masked(query.search, f"{item.level} {item.template}"):
         return item
     search = shown(query.search, Masks())
     meaning = f"only the lines of {item.service} that match “{search}” are counted"

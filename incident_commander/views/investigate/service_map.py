@@ -1,5 +1,7 @@
 """Builds the map of services, on which the viewer selects one."""
 
+from collections.abc import Sequence
+
 from ...domain.base import Value
 from ...domain.telemetry_summary import ServiceSummary, TelemetrySummary
 from ..pages.topology import MOST_NODES, Node, TopologyView, laid_out
@@ -46,17 +48,11 @@ class ServiceMap(Value):
 def service_map(summary: TelemetrySummary, selection: Selection) -> ServiceMap:
     """Return the map. A service keeps its place when it is selected."""
     services = sorted(summary.services, key=lambda service: list(_STATES).index(_state(service)))
-    connected = {name for call in summary.calls for name in call}
-    troubled = {service.name for service in services if _state(service) in _TROUBLED}
-    near = troubled | {name for call in summary.calls if not troubled.isdisjoint(call) for name in call}
-    in_calls = (service.name for service in services if service.name in connected)
-    candidates = sorted(in_calls, key=lambda name: name not in near)[:MOST_NODES]
-    calls = [call for call in summary.calls if {*call} <= {*candidates} and call[0] != call[1]]
-    names = [name for name in candidates if any(name in call for call in calls)]
-    graph = laid_out(dict.fromkeys(names, ("near", "")), calls, summary.assumed_calls) if calls else TopologyView()
+    graph = _drawing(summary, services)
     nodes = {node.name: node for node in graph.nodes}
-    others = [service for service in services if service.name not in names]
-    room, is_expanded = _MAX_LISTED - len(names), "services" in selection.expanded
+    others = [service for service in services if service.name not in nodes]
+    room = _MAX_LISTED - len(nodes)
+    is_expanded = "services" in selection.expanded
     listed = others[: _MAX_EXPANDED if is_expanded else room]
     rows = [_row(service, selection) for service in listed if not service.is_machine]
     more = "Show fewer" if is_expanded else f"Show {min(len(others), _MAX_EXPANDED) - room} more"
@@ -69,6 +65,20 @@ def service_map(summary: TelemetrySummary, selection: Selection) -> ServiceMap:
         more=more if len(others) > room else "",
         more_href=selection.toggled("more", "services"),
     )
+
+
+def _drawing(summary: TelemetrySummary, services: Sequence[ServiceSummary]) -> TopologyView:
+    """Lay out the services that have known calls. If not all fit, prefer abnormal ones and their neighbours."""
+    connected = {name for call in summary.calls for name in call}
+    troubled = {service.name for service in services if _state(service) in _TROUBLED}
+    near = troubled | {name for call in summary.calls if not troubled.isdisjoint(call) for name in call}
+    in_calls = (service.name for service in services if service.name in connected)
+    candidates = sorted(in_calls, key=lambda name: name not in near)[:MOST_NODES]
+    calls = [call for call in summary.calls if {*call} <= {*candidates} and call[0] != call[1]]
+    if not calls:
+        return TopologyView()
+    names = [name for name in candidates if any(name in call for call in calls)]
+    return laid_out(dict.fromkeys(names, ("near", "")), calls, summary.assumed_calls)
 
 
 def _state(service: ServiceSummary) -> str:
