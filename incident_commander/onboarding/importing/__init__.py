@@ -1,0 +1,1 @@
+"""Imports people, schedules and escalations from Opsgenie, PagerDuty and Grafana OnCall."""

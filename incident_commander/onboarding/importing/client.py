@@ -1,0 +1,145 @@
+"""Reads an on-call tool's API. It sends only GET requests, and only to the origin that the admin entered."""
+
+import asyncio
+import json
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import asynccontextmanager
+from typing import TypeVar
+
+import httpx
+from pydantic import BaseModel, ValidationError
+
+TIMEOUT_SECONDS = 60.0
+MAX_CONCURRENT_REQUESTS = 4
+MAX_REDIRECTS = 5
+MAX_RESPONSE_BYTES = 50_000_000
+RETRY_WAITS_SECONDS = (0.5, 2.0)
+"""The waits before a request is repeated after a broken connection or a server error."""
+MAX_RATE_LIMIT_WAIT_SECONDS = 180.0
+"""How long one request may wait for a rate limit in total."""
+RATE_LIMIT_WAIT_SECONDS = 5.0
+"""The wait after a rate limit whose response does not say how long to wait."""
+_WAIT_HEADERS = ("Retry-After", "RateLimit-Reset", "X-RateLimit-Period-In-Sec")
+
+M = TypeVar("M", bound=BaseModel)
+Parameters = Mapping[str, str | int | Sequence[str]]
+
+
+class ImportFailed(ValueError):
+    """The old tool could not be read. The message says why and what to do, and never contains the key."""
+
+
+class Refused(ImportFailed):
+    """The tool refused one request, for example because the account's plan lacks a feature."""
+
+    def __init__(self, message: str, status: int) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+class Client:
+    """A connection to the API of the tool that is called `title`."""
+
+    def __init__(self, http: httpx.AsyncClient, title: str, base: httpx.URL) -> None:
+        self._http, self._title, self._base = http, title, base
+        self._slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
+
+    async def get(self, shape: type[M], address: str, parameters: Parameters | None = None) -> M:
+        """Read a path below the API's address, or a link from an earlier response. Raises ImportFailed."""
+        url = self._checked(self._base, address if "://" in address else address.lstrip("/"))
+        if parameters:
+            url = url.copy_merge_params(parameters)
+        async with self._slots:
+            body = await self._follow(url)
+        try:
+            return shape.model_validate(json.loads(body))
+        except ValidationError as error:
+            field = ".".join(map(str, error.errors()[0]["loc"]))
+            problem = f"an unexpected value for {field or 'its content'}"
+        except (ValueError, RecursionError):
+            problem = "something other than JSON"
+        raise ImportFailed(f"{url.path} returned {problem}; check that this is the address of the {self._title} API")
+
+    def _checked(self, current: httpx.URL, link: str) -> httpx.URL:
+        try:
+            url = current.join(link)
+        except httpx.InvalidURL:
+            raise ImportFailed(f"{self._title} returned a link that is not a URL") from None
+        if (url.scheme, url.host, url.port) != (self._base.scheme, self._base.host, self._base.port) or url.userinfo:
+            raise ImportFailed(
+                f"{self._title} linked to {url.scheme}://{url.netloc.decode()}, and the key was not sent there; "
+                "if that is the right address of its API, enter it instead"
+            )
+        return url
+
+    async def _follow(self, url: httpx.URL) -> bytes:
+        for _ in range(MAX_REDIRECTS + 1):
+            response, body = await self._patiently(url)
+            if not response.has_redirect_location:
+                self._require_success(response, url)
+                return body
+            url = self._checked(url, response.headers["Location"])
+        raise ImportFailed(f"{self._title} redirected more than {MAX_REDIRECTS} times; check the address of its API")
+
+    async def _patiently(self, url: httpx.URL) -> tuple[httpx.Response, bytes]:
+        """Send a request, and repeat it for as long as the rate limit allows waiting."""
+        waited_seconds = 0.0
+        while True:
+            response, body = await self._with_retries(url)
+            if response.status_code != httpx.codes.TOO_MANY_REQUESTS:
+                return response, body
+            wait_seconds = _wait_seconds(response)
+            waited_seconds += wait_seconds
+            if waited_seconds > MAX_RATE_LIMIT_WAIT_SECONDS:
+                raise ImportFailed(f"the rate limit of {self._title} was reached; try again in a few minutes")
+            await asyncio.sleep(wait_seconds)
+
+    async def _with_retries(self, url: httpx.URL) -> tuple[httpx.Response, bytes]:
+        for wait_seconds in (0.0, *RETRY_WAITS_SECONDS):
+            await asyncio.sleep(wait_seconds)
+            try:
+                response, body = await self._send(url)
+            except httpx.HTTPError as error:
+                problem = f"the connection to {url.host} failed ({type(error).__name__}); check the address"
+                continue
+            if not response.is_server_error:
+                return response, body
+            problem = f"{self._title} answered {url.path} with status {response.status_code}; check that it is up"
+        raise ImportFailed(f"{problem}, and try again")
+
+    async def _send(self, url: httpx.URL) -> tuple[httpx.Response, bytes]:
+        body = bytearray()
+        async with self._http.stream("GET", url) as response:
+            async for chunk in response.aiter_bytes():
+                body += chunk
+                if len(body) > MAX_RESPONSE_BYTES:
+                    raise ImportFailed(f"{url.path} returned more than the limit of {MAX_RESPONSE_BYTES:,} bytes")
+        return response, bytes(body)
+
+    def _require_success(self, response: httpx.Response, url: httpx.URL) -> None:
+        status = response.status_code
+        if status == httpx.codes.UNAUTHORIZED:
+            raise ImportFailed(f"{self._title} did not accept the API key; check the key and the region")
+        if not response.is_success:
+            advice = "check the address of the API, and that the key may read the configuration"
+            raise Refused(f"{self._title} refused to return {url.path} (status {status}); {advice}", status)
+
+
+@asynccontextmanager
+async def connected(title: str, address: str, headers: Mapping[str, str]) -> AsyncIterator[Client]:
+    """Open a client for the API at an address. `headers` contain the key. Raises ImportFailed for invalid arguments."""
+    try:
+        base = httpx.URL(address.strip().rstrip("/") + "/")
+    except httpx.InvalidURL:
+        base = httpx.URL()
+    if base.scheme not in ("http", "https") or not base.host or base.userinfo or base.query:
+        raise ImportFailed("the address of the API must begin with https:// or http://, and contain no password")
+    if not all(each.isascii() and each.isprintable() for each in headers.values()):
+        raise ImportFailed("the API key contains a character that keys do not have; copy it again")
+    async with httpx.AsyncClient(headers=dict(headers), timeout=TIMEOUT_SECONDS, follow_redirects=False) as http:
+        yield Client(http, title, base)
+
+
+def _wait_seconds(response: httpx.Response) -> float:
+    stated = (response.headers.get(name, "") for name in _WAIT_HEADERS)
+    return next((max(1.0, float(each)) for each in stated if each.isdecimal()), RATE_LIMIT_WAIT_SECONDS)

@@ -1,0 +1,1 @@
+"""Converts an `Organisation` to routes and overrides."""

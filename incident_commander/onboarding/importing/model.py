@@ -1,0 +1,243 @@
+"""Describes an organisation in another on-call tool, in terms that do not depend on the tool.
+
+Each importer produces an `Organisation`, and the conversion reads nothing else. Objects refer to each other by the IDs
+that the tool gave them. A reference can point to an object that does not exist, such as a deleted user.
+"""
+
+from datetime import timedelta
+from typing import Literal
+
+from ...domain.alert import Severity
+from ...domain.base import UtcDatetime, Value
+from ...paging.channels.addresses import Method
+
+
+class Finding(Value):
+    """Something that could not be converted exactly, for the import's report.
+
+    Attributes:
+        subject: The object's name in the old tool.
+        problem: A sentence that says what was not converted, and what happens instead.
+        advice: A sentence that says what to do about it.
+        affects_paging: Whether somebody could miss a page or get a wrong one, unless the advice is followed.
+    """
+
+    kind: Literal["person", "team", "schedule", "escalation", "rule", "heartbeat", "account"]
+    subject: str
+    problem: str
+    advice: str
+    affects_paging: bool = True
+
+
+class Contact(Value):
+    """One way in which a person is notified of an urgent alert.
+
+    Attributes:
+        address: A phone number with its country code, such as `+14155550123`, or an email address. It is empty for a
+            push to the old tool's app.
+        after: The time since the person's first notification.
+    """
+
+    method: Method | Literal["push"]
+    address: str = ""
+    after: timedelta = timedelta()
+
+
+class Person(Value):
+    """A user who can be paged. Deleted and blocked users are left out.
+
+    Attributes:
+        aliases: The person's other names, such as a user name or a Slack user ID.
+    """
+
+    id: str
+    name: str
+    email: str = ""
+    aliases: tuple[str, ...] = ()
+    contacts: tuple[Contact, ...] = ()
+
+
+class Team(Value):
+    """A group of people. `members` holds their IDs."""
+
+    id: str
+    name: str
+    members: tuple[str, ...] = ()
+
+
+class Window(Value):
+    """A time range in every week, in minutes after Monday 00:00 local time.
+
+    The start is within the week. The end is exclusive and after the start, so it can be in the following week.
+    """
+
+    start_minute: int
+    end_minute: int
+    time_zone: str
+
+
+class Rotation(Value):
+    """People who take turns being on call.
+
+    Attributes:
+        level: The rotation's priority. Rotations of the same level are on call together, and hide lower levels.
+        turns: The IDs of the people in each turn. Nobody from this rotation is on call during an empty turn.
+        first_turn_at: A time at which the first of `turns` begins. Turns are counted from here.
+        starts_at: When the rotation takes effect, if that differs from `first_turn_at`.
+        time_zone: The zone in which handovers keep their time of day. It is UTC if they ignore daylight saving time.
+        windows: The times at which the rotation applies. Without any, it always applies.
+        skips_uncovered_days: Whether a rotation of whole days counts only the days that have a window.
+    """
+
+    name: str
+    level: int = 0
+    turns: tuple[tuple[str, ...], ...]
+    turn_length: timedelta
+    first_turn_at: UtcDatetime
+    starts_at: UtcDatetime | None = None
+    ends_at: UtcDatetime | None = None
+    time_zone: str
+    windows: tuple[Window, ...] = ()
+    skips_uncovered_days: bool = False
+
+
+class Override(Value):
+    """A period in which other people are on call. Of two overlapping overrides, the later one in the list applies.
+
+    Attributes:
+        people: The IDs of those who are on call instead. It is empty if nobody is.
+        replaces: The ID of the only person who is replaced, as in a shift swap.
+        rotations: The names of the only rotations that are replaced. Without these two, everybody is replaced.
+    """
+
+    people: tuple[str, ...]
+    starts_at: UtcDatetime
+    ends_at: UtcDatetime
+    replaces: str | None = None
+    rotations: tuple[str, ...] = ()
+
+
+class Shift(Value):
+    """A period in which the old tool says that a person is on call. `name` is how it shows that person."""
+
+    person: str
+    name: str = ""
+    starts_at: UtcDatetime
+    ends_at: UtcDatetime
+
+
+class Schedule(Value):
+    """An on-call schedule.
+
+    Attributes:
+        ical: The URL of the calendar that holds the shifts, if there are no rotations. It is not fetched.
+        final_shifts: The old tool's own result for the period of the comparison, or None if it could not provide one.
+    """
+
+    id: str
+    name: str
+    time_zone: str
+    rotations: tuple[Rotation, ...] = ()
+    overrides: tuple[Override, ...] = ()
+    ical: str = ""
+    ical_overrides: str = ""
+    final_shifts: tuple[Shift, ...] | None = None
+
+
+class Target(Value):
+    """Whom an escalation step pages.
+
+    `team` is every member of a team, and `next_on_call` is the person whose turn in a schedule comes next.
+    """
+
+    kind: Literal["person", "team", "schedule", "next_on_call"]
+    id: str
+
+
+class Step(Value):
+    """A step of an escalation. `after` is the time since the alert, not since the previous step."""
+
+    after: timedelta
+    targets: tuple[Target, ...]
+
+
+class Escalation(Value):
+    """The steps that are paged until somebody acknowledges. Without steps, it pages nobody on purpose.
+
+    Attributes:
+        repeats: How many times the steps are repeated.
+        repeats_after: The wait between the last step and a repetition.
+        is_complete: Whether every step was understood. If not, a finding explains it, and it never becomes a mute.
+    """
+
+    id: str
+    name: str
+    steps: tuple[Step, ...]
+    repeats: int = 0
+    repeats_after: timedelta | None = None
+    is_complete: bool = True
+
+
+class Condition(Value):
+    """A condition on a label, as Incident Commander reads it from the alert. `service` is the alert's service.
+
+    A regular expression has the RE2 syntax, and must match the whole value.
+    """
+
+    label: str
+    operator: Literal["=", "!=", "=~", "!~"]
+    value: str
+
+
+class Rule(Value):
+    """A routing rule. The first rule that matches an alert applies. Alternatives are written as consecutive rules.
+
+    Attributes:
+        scope: The conditions that stand for the rule's owner in the old tool, such as a team, service or integration.
+        conditions: The rule's own conditions that were understood. All of them must hold.
+        unknown_conditions: Further conditions that were not understood, as the old tool shows them.
+        severities: The severities that the rule is limited to, if any.
+        windows: The times that the rule is limited to, if any.
+        escalation: The ID of the escalation, or None if the rule notifies nobody on purpose.
+    """
+
+    name: str
+    scope: tuple[Condition, ...] = ()
+    conditions: tuple[Condition, ...] = ()
+    unknown_conditions: tuple[str, ...] = ()
+    severities: tuple[Severity, ...] | None = None
+    windows: tuple[Window, ...] = ()
+    escalation: str | None
+
+
+class Heartbeat(Value):
+    """A job that pings regularly. `labels` are given to the alert that fires when it stops, so that it is routed."""
+
+    name: str
+    interval: timedelta
+    description: str = ""
+    message: str = ""
+    severity: Severity = "high"
+    tags: tuple[str, ...] = ()
+    labels: dict[str, str] = {}
+
+
+class Organisation(Value):
+    """Everything that was read from the old tool.
+
+    Attributes:
+        tool: The tool's name as people write it, such as `Grafana OnCall`.
+        compared_from: The start of the period that each schedule's `final_shifts` cover.
+        findings: What the importer could not express in this model.
+    """
+
+    tool: str
+    compared_from: UtcDatetime
+    compared_until: UtcDatetime
+    people: tuple[Person, ...] = ()
+    teams: tuple[Team, ...] = ()
+    schedules: tuple[Schedule, ...] = ()
+    escalations: tuple[Escalation, ...] = ()
+    rules: tuple[Rule, ...] = ()
+    heartbeats: tuple[Heartbeat, ...] = ()
+    findings: tuple[Finding, ...] = ()

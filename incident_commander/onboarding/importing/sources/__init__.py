@@ -1,0 +1,1 @@
+"""Reads each on-call tool's API into an `Organisation`."""
