@@ -1,18 +1,17 @@
 """Adds and removes overrides of on-call schedules. They are stored in the database, where every worker reads them."""
 
 import asyncio
-import secrets
 from collections.abc import Collection, Iterable, Sequence
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from pydantic import Field
 
 from ...access.form_fields import Ahead, Line, Name
-from ...domain.base import JsonObject, UtcDatetime, Value, utc_now
+from ...domain.base import UtcDatetime, Value, utc_now
 from ...domain.event import INSTALLATION
 from ...domain.override import Override
 from ...domain.texts.toml_text import nearest
-from ...store import Database, Unit
+from ...store import Database
 from ...store.manual_changes import append
 from ..routes.routing import Routing
 from ..schedules.shifts import AHEAD
@@ -21,16 +20,20 @@ from .changes import Comparison, require_confirmation
 from .outlook import snapshot
 from .roster import OnCall
 from .shift_notices import shift_notices, store_shift_notices
+from .stored_overrides import (
+    MAX_OVERRIDES,
+    new_override_id,
+    override_payload,
+    overrides_in,
+    overrides_text,
+    room_for_overrides,
+    store_overrides,
+    stored_overrides,
+)
 from .threads import computed
 
-MOST_OVERRIDES = 500
-"""The maximum number of current and future overrides, across all schedules."""
 LOAD_SECONDS = 1.0
 """How often a worker checks for overrides that other workers have changed."""
-KEPT = timedelta(days=35)
-"""How long an override is stored after its end, so that an exported shift that follows it keeps its start."""
-
-_NAME = "on-call overrides"
 
 
 class OverrideAsked(Value):
@@ -69,7 +72,7 @@ class UnknownOverride(ValueError):
 async def load_overrides(database: Database, on_call: OnCall) -> None:
     """Load the overrides from an open database into `on_call`."""
     async with database.read(urgent=True) as unit:
-        on_call.set_overrides(await _stored(unit))
+        on_call.set_overrides(await stored_overrides(unit))
 
 
 class Overrides:
@@ -83,12 +86,18 @@ class Overrides:
         self._database = database
         self._routing, self._on_call = routing, routing.on_call
         self._loading = asyncio.Lock()  # so that a slow read cannot replace the result of a later one
+        self._loaded = ""
 
     async def load(self) -> None:
         """Apply the stored overrides to the schedules."""
-        if self._on_call is not None:
-            async with self._loading:
-                await load_overrides(self._database, self._on_call)
+        if self._on_call is None:
+            return
+        async with self._loading:
+            async with self._database.read(urgent=True) as unit:
+                text = await overrides_text(unit)
+            if text != self._loaded:
+                self._on_call.set_overrides(overrides_in(text))
+                self._loaded = text
 
     async def add(self, by: str, asked: OverrideAsked, confirmed: Collection[str] | None = None) -> OverrideChanged:
         """Store an override and record it in the ledger. A start time in the past is treated as the current time.
@@ -102,7 +111,7 @@ class Overrides:
             remedy = "add one on the On call page, or to the routes file that IC_NOTIFY_FILE names"
             raise BadOverride("schedule", asked.schedule, "there are no schedules", remedy)
         override = Override(
-            id=f"ovr-{secrets.token_hex(6)}",
+            id=new_override_id(),
             schedule=_known("schedule", asked.schedule, self._on_call.schedules),
             person=_known("person", asked.person, self._on_call.people),
             replaces=asked.replaces and _known("replaces", asked.replaces, self._on_call.people),
@@ -119,13 +128,13 @@ class Overrides:
         warnings, notices = await computed(lambda: _effects_of_adding(before, override, now))
         require_confirmation(warnings, confirmed)
         async with self._database.write(urgent=True) as unit:
-            others = await _stored(unit)
-            if sum(each.ends_at > now for each in others) >= MOST_OVERRIDES:
-                problem = f"there are {MOST_OVERRIDES} overrides, which is the limit"
+            others = await stored_overrides(unit)
+            if not room_for_overrides(others, now):
+                problem = f"there are {MAX_OVERRIDES:,} overrides, which is the limit"
                 raise BadOverride("request", "", problem, "remove one first")
-            await _store(unit, [*others, override], now)
+            await store_overrides(unit, [*others, override], now)
             await store_shift_notices(unit, notices)
-            await append(unit, INSTALLATION, "override.set", by, _document(override))
+            await append(unit, INSTALLATION, "override.set", by, override_payload(override))
         await self.load()
         return OverrideChanged(**dict(override), warnings=tuple(warnings))
 
@@ -134,16 +143,16 @@ class Overrides:
         now = utc_now()
         await self.load()
         async with self._database.read(urgent=True) as unit:
-            removed = _current(await _stored(unit), override_id, now)
+            removed = _current(await stored_overrides(unit), override_id, now)
         before = snapshot(self._routing)
         warnings, notices = await computed(lambda: _effects_of_removing(before, removed, by, now))
         require_confirmation(warnings, confirmed)
         async with self._database.write(urgent=True) as unit:
-            stored = await _stored(unit)
+            stored = await stored_overrides(unit)
             stored.remove(_current(stored, override_id, now))
-            await _store(unit, stored, now)
+            await store_overrides(unit, stored, now)
             await store_shift_notices(unit, notices)
-            await append(unit, INSTALLATION, "override.removed", by, _document(removed))
+            await append(unit, INSTALLATION, "override.removed", by, override_payload(removed))
         await self.load()
         return OverrideChanged(**dict(removed), warnings=tuple(warnings))
 
@@ -209,16 +218,3 @@ def _known(field: str, name: str, known: Iterable[str]) -> str:
     remedy = nearest(name, names).removeprefix("; ") if names else "add it there first"
     kind = "schedule" if field == "schedule" else "person"
     raise BadOverride(field, name, f"there is no {kind} {name[:80]!r} in the routes file", remedy)
-
-
-async def _stored(unit: Unit) -> list[Override]:
-    return [Override.model_validate(each) for each in (await unit.values.get(_NAME) or {}).values()]
-
-
-async def _store(unit: Unit, overrides: Iterable[Override], now: datetime) -> None:
-    kept = (each for each in overrides if each.ends_at > now - KEPT)
-    await unit.values.put(_NAME, {each.id: _document(each) for each in kept})
-
-
-def _document(override: Override) -> JsonObject:
-    return override.model_dump(mode="json", exclude_none=True)  # workers of an earlier version reject unknown fields

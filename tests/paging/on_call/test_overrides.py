@@ -10,7 +10,7 @@ import pytest
 from incident_commander.agents.event_text import event_text
 from incident_commander.cli.checks.notifications import notifications
 from incident_commander.domain.base import utc_now
-from incident_commander.paging.on_call import overrides
+from incident_commander.paging.on_call import stored_overrides
 from incident_commander.paging.on_call.overrides import load_overrides
 from tests.access.team import Team, team_in
 from tests.api.served import assert_refused
@@ -78,7 +78,7 @@ async def test_a_bad_override_is_refused_with_the_field_and_a_remedy(team: Team,
         ("starts_at", hours(5)), ("reason", "x" * 301),
     ):  # fmt: skip
         assert_refused(await add(team.operator, **{field: value}), 422, field)
-    monkeypatch.setattr(overrides, "MOST_OVERRIDES", 1)
+    monkeypatch.setattr(stored_overrides, "MAX_OVERRIDES", 1)
     assert (await add(team.operator)).status_code == 200
     assert "the limit" in assert_refused(await add(team.operator), 422, "request")["problem"]
 

@@ -1,0 +1,57 @@
+"""Reads and writes the overrides of on-call schedules in the caller's transaction."""
+
+import secrets
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+
+from pydantic import TypeAdapter
+
+from ...domain.base import JsonObject
+from ...domain.override import Override
+from ...store import Unit
+
+MAX_OVERRIDES = 5000
+"""The maximum number of current and future overrides, across all schedules."""
+KEPT = timedelta(days=35)
+"""How long an override is stored after its end, so that an exported shift that follows it keeps its start."""
+
+_NAME = "on-call overrides"
+_BY_ID = TypeAdapter(dict[str, Override])
+
+
+def new_override_id() -> str:
+    return f"ovr-{secrets.token_hex(6)}"
+
+
+async def stored_overrides(unit: Unit) -> list[Override]:
+    """Return the overrides, oldest first. They include those that ended recently."""
+    return overrides_in(await overrides_text(unit))
+
+
+async def overrides_text(unit: Unit) -> str:
+    """Return the overrides as they are stored. Comparing two such texts is much cheaper than parsing one."""
+    return await unit.values.document(_NAME) or "{}"
+
+
+def overrides_in(text: str) -> list[Override]:
+    """Parse the result of `overrides_text`."""
+    return list(_BY_ID.validate_json(text).values())
+
+
+def room_for_overrides(overrides: Iterable[Override], now: datetime) -> int:
+    """Return how many overrides can be added to these before the limit is reached."""
+    return max(0, MAX_OVERRIDES - sum(each.ends_at > now for each in overrides))
+
+
+async def store_overrides(unit: Unit, overrides: Iterable[Override], now: datetime) -> None:
+    """Replace all overrides. Where they overlap, a later one takes precedence. The caller checks the limit.
+
+    Every worker applies the change within a second of the commit.
+    """
+    kept = {each.id: each for each in overrides if each.ends_at > now - KEPT}
+    await unit.values.put_document(_NAME, _BY_ID.dump_json(kept, exclude_none=True).decode())
+
+
+def override_payload(override: Override) -> JsonObject:
+    """Return the payload of the ledger events `override.set` and `override.removed`."""
+    return override.model_dump(mode="json", exclude_none=True)  # workers of an earlier version reject unknown fields
