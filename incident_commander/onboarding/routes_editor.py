@@ -9,6 +9,7 @@ from pydantic import Field
 from ..domain.base import JsonObject, Value
 from ..domain.event import INSTALLATION
 from ..domain.files.toml import TomlError, parse_toml
+from ..paging.channels.addresses import BadAddress, address_in
 from ..paging.on_call.changes import Unconfirmed as Unconfirmed
 from ..paging.on_call.changes import require_confirmation
 from ..paging.on_call.outlook import snapshot
@@ -139,7 +140,7 @@ class RoutesEditor:
 
     def _masked(self, stored: StoredRoutes) -> Routes:
         document = self._document(stored)
-        masked = document and with_urls(document, lambda url, _: self._placeholder(url))
+        masked = document and with_urls(document, self._shown)
         if self.notifications.has_routes_file:
             return Routes(revision=stored.revision, source="file", routes=masked)
         undoable = stored.versions[-1].change if len(stored.versions) > 1 else ""
@@ -151,6 +152,10 @@ class RoutesEditor:
 
     def _file(self, stored: StoredRoutes) -> RoutingFile | None:
         return routes_of(document) if (document := self._document(stored)) else None
+
+    def _shown(self, written: str, key: str) -> str:
+        """Return a phone number or an email address as it is, because admins may see it, and a URL's placeholder."""
+        return written if _is_address(written, key) else self._placeholder(written)
 
     def _placeholder(self, url: str) -> str:
         scheme, separator, _ = url.partition("://")
@@ -164,6 +169,8 @@ class RoutesEditor:
         known = {self._placeholder(url): url for url in stored_urls}
 
         def url_of(written: str, key: str) -> str:
+            if _is_address(written, key):
+                return written
             if written.startswith(PLACEHOLDER) and written not in known:
                 raise RoutingError(without_urls(f"{key}: no URL is stored for this placeholder; enter the URL"))
             url = known.get(written, written)
@@ -207,12 +214,22 @@ def imported(text: str) -> Document:
         raise RoutingError(without_urls(f"the text is not TOML: {error}")) from None
 
 
+def _is_address(written: str, key: str) -> bool:
+    try:
+        return not key.startswith("schedules.") and address_in(written) is not None
+    except BadAddress as error:
+        raise RoutingError(f"for {_owner(key)}, {error}") from None
+
+
+def _owner(key: str) -> str:
+    return without_urls(key).partition(".")[2].removesuffix(".notify").removesuffix(".then")
+
+
 def _channel_url(url: str, key: str) -> str:
     try:
         return channel_entry(url, "", ()).url
     except NotSaved as error:
-        owner = without_urls(key).partition(".")[2].removesuffix(".notify").removesuffix(".then")
-        raise RoutingError(f"the channel URL for {owner} was rejected. {error}") from None
+        raise RoutingError(f"the channel URL for {_owner(key)} was rejected. {error}") from None
 
 
 def _accepted(effect: Review, confirm: bool, confirmed: Collection[str] | None) -> Review:

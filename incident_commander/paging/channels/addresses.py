@@ -1,10 +1,78 @@
 """Defines how a phone number or an email address is written in a person's `notify` list, in place of a URL."""
 
+import re
+from dataclasses import dataclass, field
 from typing import Literal
 
 Method = Literal["email", "sms", "call"]
+
+PHONE_PATTERN = r"\+[1-9][0-9]{6,14}"
+"""A phone number in the international format, E.164."""
+EMAIL_PATTERN = r"[A-Za-z0-9_][A-Za-z0-9._+'-]{0,63}@([A-Za-z0-9-]{1,63}\.){1,6}[A-Za-z]{2,24}"
+
+_PREFIXES: dict[str, Method] = {"sms": "sms", "call": "call", "email": "email", "mailto": "email"}
+_PUNCTUATION = re.compile(r"[\s().\-\u2010-\u2015\u200e\u200f\u202a-\u202e]")
+"""What people write between digits, and the invisible direction marks that address books add to a copied number."""
+
+
+class BadAddress(ValueError):
+    """A phone number or an email address is not valid. The message leaves it out, because it is personal data."""
+
+
+@dataclass(frozen=True, slots=True)
+class ContactAddress:
+    """A normalised phone number or email address, and the method by which it is paged."""
+
+    method: Method
+    recipient: str = field(repr=False)
+
+    @property
+    def written(self) -> str:
+        """The address as an entry of a `notify` list."""
+        return written_address(self.method, self.recipient)
 
 
 def written_address(method: Method, address: str) -> str:
     """Return an entry of a `notify` list, such as `ana@example.com`, `sms:+14155550123` or `call:+14155550123`."""
     return address if method == "email" else f"{method}:{address}"
+
+
+def checked_address(method: Method, address: str) -> str:
+    """Normalise a phone number or an email address, and return it as an entry of a `notify` list. Raises BadAddress."""
+    return written_address(method, normalised_recipient(method, address))
+
+
+def normalised_recipient(method: Method, address: str) -> str:
+    """Return a phone number without punctuation, or an email address with a lower-case domain. Raises BadAddress."""
+    if method == "email":
+        user, _, domain = address.strip().rpartition("@")
+        if not re.fullmatch(EMAIL_PATTERN, email := f"{user}@{domain.lower()}"):
+            raise BadAddress("the email address is not valid; enter one address, such as ana@example.com")
+        return email
+    # In "+44 (0)20 7946 0123", the zero is dialled only within the country.
+    if not re.fullmatch(PHONE_PATTERN, number := _PUNCTUATION.sub("", address.replace("(0)", ""))):
+        raise BadAddress("the phone number is not valid; begin with + and the country code, as in +1 415 555 0123")
+    return number
+
+
+def address_in(entry: str) -> ContactAddress | None:
+    """Return the address in an entry of a `notify` list, or None if it is not meant as one. Raises BadAddress.
+
+    A phone number without `sms:` or `call:` gets a text message.
+    """
+    if "://" in entry:
+        return None
+    prefix, _, rest = entry.strip().partition(":")
+    if method := _PREFIXES.get(prefix.lower()):
+        return ContactAddress(method, normalised_recipient(method, rest))
+    if "@" in entry:
+        return ContactAddress("email", normalised_recipient("email", entry))
+    if re.match(r"[+0-9]", _PUNCTUATION.sub("", entry)):
+        return ContactAddress("sms", normalised_recipient("sms", entry))
+    return None
+
+
+def normalised_entry(entry: str) -> str:
+    """Return an entry of a `notify` list with its address normalised. A URL is unchanged. Raises BadAddress."""
+    address = address_in(entry)
+    return address.written if address else entry

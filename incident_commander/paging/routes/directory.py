@@ -1,12 +1,30 @@
 """Lists everybody who can be notified, with their channels and the rights of their accounts."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
+from types import MappingProxyType
+from typing import Protocol
 
 from ...access.rights import Rights
+from ..channels.addresses import ContactAddress, Method, address_in
 from ..channels.channel import Channel, channels_of
 from .routing_file import RoutingFile
+
+
+class Sender(Protocol):
+    """A connected service that pages phone numbers or email addresses. Equal senders create the same channels."""
+
+    def channel(self, recipient: str) -> Channel:
+        """Create the channel for a normalised phone number or email address."""
+        ...
+
+
+Senders = Mapping[Method, Sender]
+NO_SENDERS: Senders = MappingProxyType({})
+METHOD_NAMES: Mapping[Method, str] = {"sms": "SMS", "call": "call", "email": "email"}
+"""The name of an address's channel. It must not contain the address, because it appears in the ledger."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,11 +43,16 @@ class Recipient:
     """A person or a shared channel that can be notified.
 
     Only a person can have several contacts, such as a push notification, then an SMS, and then a call.
+
+    Attributes:
+        contacts: The contacts that have a working channel. If there is none, it holds one contact without channels.
+        unconnected: The methods of the addresses that are skipped, because no service is connected for them.
     """
 
     name: str
     contacts: tuple[Contact, ...]
     is_person: bool
+    unconnected: frozenset[Method] = frozenset()
 
     @property
     def is_reachable(self) -> bool:
@@ -60,6 +83,7 @@ class Account:
 
 
 _NO_ACCOUNT = Account("", Rights())
+_NO_CONTACTS = (((), timedelta()),)
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,12 +91,14 @@ class _Source:
     """Everything from which a recipient's channels are created.
 
     Attributes:
-        contacts: The URLs of each contact, with its delay.
+        contacts: The URLs and addresses of each contact, with its delay.
+        senders: The services through which addresses are paged.
         channel_state: See `Account`.
     """
 
     is_person: bool
     contacts: tuple[tuple[Sequence[str], timedelta], ...]
+    senders: Senders
     channel_state: object = None
 
 
@@ -88,6 +114,7 @@ class Directory:
 
     Args:
         earlier: Directories whose channels are reused if they have not changed, because creating a channel is slow.
+        senders: The services through which phone numbers and email addresses are paged.
 
     Attributes:
         named: The people and shared channels in the routes file, by name.
@@ -99,8 +126,13 @@ class Directory:
     """
 
     def __init__(
-        self, file: RoutingFile | None = None, accounts: Iterable[Account] = (), earlier: Iterable["Directory"] = ()
+        self,
+        file: RoutingFile | None = None,
+        accounts: Iterable[Account] = (),
+        earlier: Iterable["Directory"] = (),
+        senders: Senders = NO_SENDERS,
     ) -> None:
+        self.senders = senders
         self._accounts = {each.name.casefold(): each for each in accounts}
         self._people = file.people if file else {}
         self._entries: dict[str, _Entry] = {}
@@ -147,14 +179,20 @@ class Directory:
         for name, person in file.people.items():
             account = self._accounts.get(person.account.casefold(), _NO_ACCOUNT)
             contacts = ((person.notify, timedelta()), *((each.notify, each.after) for each in person.then))
-            named[name] = self._add(name, _Source(True, contacts, account.channel_state), account, known)
+            source = _Source(True, contacts, self._senders_for(person.destinations), account.channel_state)
+            named[name] = self._add(name, source, account, known)
         for name, urls in file.channels.items():
-            named[name] = self._add(name, _Source(False, ((urls, timedelta()),)), _NO_ACCOUNT, known)
+            source = _Source(False, ((urls, timedelta()),), self._senders_for(urls))
+            named[name] = self._add(name, source, _NO_ACCOUNT, known)
         return named
+
+    def _senders_for(self, destinations: Sequence[str]) -> Senders:
+        """Return no senders for a recipient who has only URLs, so that their channels outlast a change of senders."""
+        return NO_SENDERS if all("://" in each for each in destinations) else self.senders
 
     def _add_unlisted(self, known: Sequence[Mapping[str, _Entry]]) -> dict[str, Recipient]:
         return {
-            each.name: self._add(each.name, _Source(True, (((), timedelta()),), each.channel_state), each, known)
+            each.name: self._add(each.name, _Source(True, _NO_CONTACTS, NO_SENDERS, each.channel_state), each, known)
             for each in self.accounts()
             if each.channel_state is not None and each.name not in self.named and self.person(each.name) is None
         }
@@ -171,16 +209,45 @@ def first_channels(recipients: Iterable[Recipient]) -> tuple[str, ...]:
 
 
 def _create(name: str, source: _Source, personal: Sequence[Channel]) -> _Entry:
-    """Create a recipient and its channels. The `personal` channels join its first contact."""
-    all_urls = [url for urls, _ in source.contacts for url in urls]
-    made = iter(channels_of(all_urls, f"correct {name!r} in IC_NOTIFY_FILE"))
+    """Create a recipient and its channels. The `personal` channels join its first contact.
+
+    A contact without a working channel is left out, and the next one takes its place and its delay.
+    """
+    addresses = {each: address for written, _ in source.contacts for each in written if (address := address_in(each))}
+    urls = [each for written, _ in source.contacts for each in written if each not in addresses]
+    of_urls = iter(channels_of(urls, f"correct {name!r} in IC_NOTIFY_FILE"))
+    of_addresses = _address_channels(source, addresses)
     contacts: list[Contact] = []
     channels: list[Channel] = []
-    for urls, after in source.contacts:
-        own = [*(next(made) for _ in urls), *(() if contacts else personal)]
-        for channel in own:
-            channel.name, channel.person = f"{name}: {channel.name}", name if source.is_person else ""
-            channel.is_later_contact = bool(contacts)
-        channels += own
-        contacts.append(Contact(tuple(channel.name for channel in own), after))
-    return _Entry(source, Recipient(name, tuple(contacts), source.is_person), channels)
+    skipped_delay: timedelta | None = None
+    for number, (written, own_delay) in enumerate(source.contacts):
+        made = (next(of_addresses if each in addresses else of_urls) for each in written)
+        own = [*filter(None, made), *(() if number else personal)]
+        delay = own_delay if skipped_delay is None else skipped_delay
+        skipped_delay = None if own else delay
+        if own:
+            _assign(own, name, is_person=source.is_person, is_later_contact=bool(contacts))
+            channels += own
+            contacts.append(Contact(tuple(channel.name for channel in own), delay))
+    unconnected = frozenset(each.method for each in addresses.values() if each.method not in source.senders)
+    return _Entry(source, Recipient(name, tuple(contacts) or (Contact(()),), source.is_person, unconnected), channels)
+
+
+def _address_channels(source: _Source, addresses: Mapping[str, ContactAddress]) -> Iterator[Channel | None]:
+    """Yield a channel with a unique name for each address in order, or None if its service is not connected."""
+    counts = Counter[Method]()
+    for address in (addresses[each] for written, _ in source.contacts for each in written if each in addresses):
+        if (sender := source.senders.get(address.method)) is None:
+            yield None
+            continue
+        channel = sender.channel(address.recipient)
+        counts[address.method] += 1
+        number = counts[address.method]
+        channel.name = METHOD_NAMES[address.method] + (f" ({number})" if number > 1 else "")
+        yield channel
+
+
+def _assign(channels: Iterable[Channel], name: str, *, is_person: bool, is_later_contact: bool) -> None:
+    for channel in channels:
+        channel.name, channel.person = f"{name}: {channel.name}", name if is_person else ""
+        channel.is_later_contact = is_later_contact

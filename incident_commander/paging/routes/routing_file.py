@@ -7,7 +7,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Self
 
-from pydantic import BeforeValidator, Field, ValidationError, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, model_validator
 from pydantic_core import PydanticCustomError
 
 from ...domain.alert import SEVERITIES, Severity
@@ -16,6 +16,7 @@ from ...domain.files.toml import TomlFile, explained
 from ...domain.hours import HoursList
 from ...domain.matchers import Matchers
 from ...domain.texts.toml_text import line_of, nearest
+from ..channels.addresses import normalised_entry
 from ..matching import (
     ENVIRONMENTS,
     SERVICES,
@@ -44,8 +45,9 @@ def _repeats(value: object) -> object:
     return value
 
 
-Urls = Annotated[tuple[str, ...], BeforeValidator(_listed), Field(min_length=1)]
-"""One or more apprise URLs."""
+Destinations = Annotated[tuple[Annotated[str, AfterValidator(normalised_entry)], ...], BeforeValidator(_listed)]
+"""Apprise URLs, phone numbers and email addresses."""
+Urls = Annotated[Destinations, Field(min_length=1)]
 Names = Annotated[tuple[str, ...], BeforeValidator(_listed)]
 
 
@@ -65,22 +67,21 @@ class Person(Value):
     """A person who is notified.
 
     Attributes:
-        notify: The person's channels. If the list is empty and the account has none either, the person is skipped.
+        notify: The person's first channels. If there are none, even in their account, `then` is used at once.
         names: The names that schedules use for the person, such as full names, email addresses and PagerDuty IDs.
         then: Fallback contact methods for alerts of critical or high severity, such as an SMS and then a call.
         account: The name of the person's account. Its own devices and addresses are notified together with `notify`.
     """
 
-    notify: Names
+    notify: Destinations
     then: tuple[LaterContact, ...] = Field(default=(), max_length=10)
     names: Names = ()
     account: str = ""
 
-    @model_validator(mode="after")
-    def _in_order(self) -> Self:
-        if self.then and not self.notify:
-            raise ValueError("a fallback channel needs a first channel; add one to 'notify'")
-        return self
+    @property
+    def destinations(self) -> tuple[str, ...]:
+        """The URLs and addresses of all contacts, in order."""
+        return (*self.notify, *(each for contact in self.then for each in contact.notify))
 
 
 class Route(Value):

@@ -98,11 +98,15 @@ def _removals(contacts: list[Document]) -> list[FormField]:
     return [
         FormField(
             name=f"remove-{place}",
-            label=f"Remove channel {place} ({url.split(':')[1]}{'' if after is None else f', after {after} min'})",
+            label=f"Remove channel {place} ({_shown(url)}{'' if after is None else f', after {after} min'})",
             kind="checkbox",
         )
         for place, (url, after) in enumerate(urls, 1)
     ]
+
+
+def _shown(entry: str) -> str:
+    return entry.split(":")[1] if entry.startswith("saved:") else entry
 
 
 def _kept(contacts: list[Document], answers: Answers) -> list[Document]:
