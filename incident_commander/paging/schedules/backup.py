@@ -48,7 +48,7 @@ def while_not_on_call(override: Cover, turns: Sequence[Turn]) -> Iterator[Cover]
 def _next_available(rotation: Schedule, active: Sequence[Cover], busy: Collection[str]) -> tuple[str, ...]:
     """Return the people of the first turn that is not busy, from the highest layer that has one."""
     for cover in sorted(active, key=lambda each: each.rank, reverse=True):
-        order = rotation.layers[cover.rank[1]].people
+        order = rotation.layers[cover.layer].people
         for ahead in range(len(order)):
             turn = order[(cover.turn + ahead) % len(order)]
             if available := tuple(person for person in turn if person not in busy):

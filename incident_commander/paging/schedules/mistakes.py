@@ -56,11 +56,11 @@ def people_without_shifts(schedule: Schedule, today: date) -> tuple[str, ...]:
     checked = {
         number: layer
         for number, layer in enumerate(schedule.layers, 1)
-        if layer.cycle <= min(_LONGEST_CYCLE, (layer.end or date.max) - max(layer.start, today))
+        if layer.cycle <= min(_LONGEST_CYCLE, (layer.last_day or date.max) - max(layer.first_day, today))
     }
     missing = {person for layer in checked.values() for person in layer.everybody}
     # The pattern repeats until a layer begins or ends, so one cycle after each such day shows every shift.
-    for day in {max(day, today) for layer in schedule.layers for day in (layer.start, layer.end) if day}:
+    for day in {max(day, today) for layer in schedule.layers for day in (layer.first_day, layer.last_day) if day}:
         if missing:
             start = datetime.combine(day, time(), UTC)
             end = start + max(layer.cycle for layer in checked.values())

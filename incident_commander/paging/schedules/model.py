@@ -1,18 +1,22 @@
 """Defines the schedules of the routes file: layered rotations, their backups, calendars and PagerDuty schedules."""
 
+import math
 import re
 from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta
 from typing import Annotated, Any, Literal, Self
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+from pydantic import AfterValidator, AwareDatetime, BeforeValidator, Field, model_validator
 
 from ...domain.base import Value
 from ...domain.hours import HoursList
 
-MOST_LAYERS = 20
+MOST_LAYERS = 100
 LONGEST_TURN = timedelta(days=366)
+ROTATION_UNITS = {"weekly": timedelta(weeks=1), "daily": timedelta(days=1), "hourly": timedelta(hours=1)}
+_HOURS_IN_WEEK = 7 * 24
+_NEWER_LAYER_DEFAULTS = (("joins_previous", False), ("active_from", None), ("active_until", None))
 _YEARS = range(1970, 2200)
 _URL = re.compile(r"(webcals?|https)://\S+|http://([^\s/?#@]+@)?(127\.0\.0\.1|localhost)(:\d+)?([/?]\S*)?")
 
@@ -37,6 +41,11 @@ def _day(value: object) -> date:
     return day
 
 
+def _in_range(moment: datetime) -> datetime:
+    _day(moment.date())
+    return moment
+
+
 def _time_of_day(value: object) -> time:
     if isinstance(value, time):
         return value
@@ -48,14 +57,15 @@ def _time_of_day(value: object) -> time:
 
 def _rotation(value: object) -> str:
     word = str(value).lower()
-    if word not in ("daily", "weekly"):
-        raise ValueError(f"{value!r} is not a rotation; write 'daily' or 'weekly', and 'every = 2' for longer turns")
+    if word not in ROTATION_UNITS:
+        remedy = "write 'hourly', 'daily' or 'weekly', and 'every = 2' for longer turns"
+        raise ValueError(f"{value!r} is not a rotation; {remedy}")
     return word
 
 
 def _groups(value: object) -> object:
     turns = [value] if isinstance(value, str) else value
-    if not isinstance(turns, list | tuple) or not turns or not all(turns):
+    if not isinstance(turns, list | tuple) or not any(turns) or "" in turns:
         raise ValueError("list the people in the order of their turns, such as ['ana', 'ben']")
     return tuple((turn,) if isinstance(turn, str) else turn for turn in turns)
 
@@ -68,6 +78,7 @@ def _address(url: str) -> str:
 
 Zone = Annotated[str, AfterValidator(_zone)]
 Day = Annotated[date, BeforeValidator(_day)]
+Moment = Annotated[AwareDatetime, AfterValidator(_in_range)]
 Address = Annotated[str, AfterValidator(_address)]
 
 
@@ -75,18 +86,21 @@ class Layer(Value):
     """One layer of a rotation: a list of people who take turns being on call.
 
     Attributes:
-        people: The people on call in each turn, in order. Several people can share a turn.
-        every: How many days or weeks a turn lasts.
+        people: The people on call in each turn, in order. Several people can share a turn. During an empty turn, the
+            layer does not apply.
+        every: How many hours, days or weeks a turn lasts.
         start: The day on which the first turn begins, at `handover`.
         end: The day on which the layer ends, at `handover`.
         time_zone: The time zone of `handover`, if it differs from the schedule's time zone.
         hours: The hours during which the layer applies.
         count_days: Whether a daily rotation counts all days, or only those that `hours` covers. By default, it counts
             all days unless that would leave somebody without any shift in the schedule.
+        joins_previous: Whether the layer is on call together with the previous layer, instead of replacing it.
+        active_from, active_until: The period to which the layer is limited. They do not affect how turns are counted.
     """
 
     people: Annotated[tuple[tuple[str, ...], ...], BeforeValidator(_groups)]
-    rotation: Annotated[Literal["daily", "weekly"], BeforeValidator(_rotation)] = "weekly"
+    rotation: Annotated[Literal["hourly", "daily", "weekly"], BeforeValidator(_rotation)] = "weekly"
     every: int = Field(default=1, ge=1, strict=True)
     start: Day
     end: Day | None = None
@@ -94,10 +108,28 @@ class Layer(Value):
     time_zone: Zone | None = None
     hours: Annotated[HoursList, Field(min_length=1)] | None = None
     count_days: Literal["all", "covered"] | None = None
+    joins_previous: bool = Field(default=False, exclude_if=lambda joins: not joins)
+    active_from: Moment | None = Field(default=None, exclude_if=lambda moment: moment is None)
+    active_until: Moment | None = Field(default=None, exclude_if=lambda moment: moment is None)
+
+    @property
+    def turn_length(self) -> timedelta:
+        """The length of a turn on the local clock."""
+        return self.every * ROTATION_UNITS[self.rotation]
 
     @property
     def turn_days(self) -> int:
-        return self.every * (7 if self.rotation == "weekly" else 1)
+        return self.turn_length.days
+
+    @property
+    def first_day(self) -> date:
+        """The day on which the layer begins to apply."""
+        return max(self.start, self.active_from.date()) if self.active_from else self.start
+
+    @property
+    def last_day(self) -> date | None:
+        """The day on which the layer stops applying, or None if it goes on forever."""
+        return min(filter(None, (self.end, self.active_until and self.active_until.date())), default=None)
 
     @property
     def everybody(self) -> tuple[str, ...]:
@@ -107,14 +139,23 @@ class Layer(Value):
     @property
     def cycle(self) -> timedelta:
         """A time in which everybody has their turn on every possible weekday, with a week's margin for time zones."""
-        return timedelta(weeks=len(self.people) * self.every + 1)
+        units = len(self.people) * self.every
+        weeks = math.lcm(units, _HOURS_IN_WEEK) // _HOURS_IN_WEEK if self.rotation == "hourly" else units
+        return timedelta(weeks=weeks + 1)
+
+    def __repr_args__(self) -> Iterator[tuple[str | None, Any]]:
+        # As for `Schedule`, this text must not change for routes that an earlier version can read.
+        return (each for each in super().__repr_args__() if each not in _NEWER_LAYER_DEFAULTS)
 
     @model_validator(mode="after")
     def _in_order(self) -> Self:
         if self.end is not None and self.end <= self.start:
             raise ValueError(f"'end' ({self.end}) is not after 'start' ({self.start}); correct it or leave it out")
-        if self.turn_days > LONGEST_TURN.days:
-            raise ValueError(f"a turn would last {self.turn_days} days; lower 'every' to {LONGEST_TURN.days} days")
+        if self.active_from and self.active_until and self.active_until <= self.active_from:
+            raise ValueError("'active_until' is not after 'active_from'; correct it or leave it out")
+        if self.every > LONGEST_TURN // ROTATION_UNITS[self.rotation]:
+            days = self.every * (ROTATION_UNITS[self.rotation] // ROTATION_UNITS["hourly"]) // 24
+            raise ValueError(f"a turn would last {days} days; lower 'every' to {LONGEST_TURN.days} days")
         return self
 
 
@@ -122,7 +163,7 @@ class Schedule(Value):
     """An on-call schedule.
 
     Attributes:
-        layers: A rotation. Where layers overlap, the later layer takes precedence.
+        layers: A rotation. Where layers overlap, the later layer takes precedence, unless it joins the other.
         ical: The URL of an iCalendar file whose events name people.
         ical_overrides: The URL of a second calendar, whose events replace those of `ical`.
         pagerduty: The id of a PagerDuty schedule.

@@ -1,7 +1,7 @@
 """Computes the shifts of a rotation. Handovers follow local time, including across daylight saving changes."""
 
 from collections.abc import Iterator
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import UTC, datetime, time, timedelta
 from difflib import SequenceMatcher
 from functools import lru_cache
 from zoneinfo import ZoneInfo
@@ -11,6 +11,7 @@ from .model import Layer, Schedule
 from .turns import Cover
 
 _DAY = timedelta(days=1)
+_NEVER = datetime.max.replace(tzinfo=UTC)
 _ALL_DAYS = tuple(range(7))
 MAX_CACHED_SCHEDULES = 4096
 """How many schedules' results are remembered. With more schedules than this, each pass computes all of them again."""
@@ -19,14 +20,17 @@ _Shift = tuple[datetime, datetime, int]
 
 
 def rotation_covers(schedule: Schedule, start: datetime, end: datetime) -> Iterator[Cover]:
-    """Yield the shifts that overlap a time range, from all layers. Later layers have a higher rank."""
+    """Yield the shifts that overlap a time range, from all layers. Layers that apply together share a rank."""
+    level = 0
     for number, (layer, days) in enumerate(zip(schedule.layers, _counted_days(schedule), strict=True)):
+        level = level if layer.joins_previous else number
         for begin, until, turn in _shifts(layer, _zone(schedule, layer), days, start, end):
-            yield Cover(begin, until, _people(layer, turn), (0, number), turn=turn)
+            if people := _people(layer, turn):
+                yield Cover(begin, until, people, (0, level), turn=turn, layer=number)
 
 
-def start_that_keeps_turn(before: Schedule, after: Schedule, number: int, now: datetime) -> date:
-    """Return the `start` with which a layer's current turn goes on after its people have changed.
+def start_that_keeps_turn(before: Schedule, after: Schedule, number: int, now: datetime) -> datetime:
+    """Return the local `start` and `handover` with which a layer's current turn goes on after its people have changed.
 
     If the people of that turn were removed, those who follow them take over.
 
@@ -36,11 +40,13 @@ def start_that_keeps_turn(before: Schedule, after: Schedule, number: int, now: d
     old, new, zone = before.layers[number], after.layers[number], _zone(before, before.layers[number])
     current = next(_turns(old, zone, _counted_days(before)[number], now, now + timedelta.resolution), None)
     if current is None:  # the layer has not begun, or has ended
-        return new.start
+        return datetime.combine(new.start, new.handover)
     turn = current[2]
     place = _new_place(old, new, turn % len(old.people))
+    if new.rotation == "hourly":
+        return _turn_start(old, _ALL_DAYS, turn) - place * new.turn_length
     weekdays = {(new.start.weekday() + day) % 7 for day in _counted_days(after)[number]}
-    day, remaining = _first_day(old, _counted_days(before)[number], turn), place * new.turn_days
+    day, remaining = _turn_start(old, _counted_days(before)[number], turn), place * new.turn_days
     while remaining:
         day -= _DAY
         remaining -= day.weekday() in weekdays
@@ -60,17 +66,22 @@ def _people(layer: Layer, turn: int) -> tuple[str, ...]:
     return layer.people[turn % len(layer.people)]
 
 
-def _first_day(layer: Layer, days: tuple[int, ...], turn: int) -> date:
+def _turn_start(layer: Layer, days: tuple[int, ...], turn: int) -> datetime:
+    """Return the local time at which a turn begins."""
+    first = datetime.combine(layer.start, layer.handover)
+    if layer.rotation == "hourly":
+        return first + turn * layer.turn_length
     weeks, index = divmod(turn * layer.turn_days, len(days))
-    return layer.start + timedelta(weeks=weeks, days=days[index] if turn else 0)
+    return first + timedelta(weeks=weeks, days=days[index] if turn else 0)
 
 
 def outside_hours(schedule: Schedule, layer: Layer) -> set[str]:
     """Return the people whose turns are all outside the layer's hours if every day is counted."""
-    if layer.hours is None or layer.turn_days >= 7:
+    if layer.hours is None or layer.rotation != "daily" or layer.turn_days >= 7:
         return set()
     start = datetime.combine(layer.start, time(), UTC)
-    shifts = _shifts(layer.updated({"end": None}), _zone(schedule, layer), _ALL_DAYS, start, start + layer.cycle)
+    unlimited = layer.updated({"end": None, "active_from": None, "active_until": None})
+    shifts = _shifts(unlimited, _zone(schedule, layer), _ALL_DAYS, start, start + layer.cycle)
     return {*layer.everybody} - {person for _, _, turn in shifts for person in _people(layer, turn)}
 
 
@@ -93,7 +104,7 @@ def _covered_days(layer: Layer, zone: ZoneInfo) -> tuple[int, ...]:
     Hours that span the handover time belong to the day that contains their midpoint, so that 08:00-18:00 on Monday does
     not make Sunday a covered day. A longer range is first divided into parts of 24 hours.
     """
-    if layer.hours is None or layer.rotation == "weekly":
+    if layer.hours is None or layer.rotation != "daily":
         return _ALL_DAYS
     monday, first = layer.start - layer.start.weekday() * _DAY, datetime.combine(layer.start, layer.handover, zone)
     midpoints = (
@@ -111,6 +122,10 @@ def _zone(schedule: Schedule, layer: Layer) -> ZoneInfo:
 
 def _shifts(layer: Layer, zone: ZoneInfo, days: tuple[int, ...], start: datetime, end: datetime) -> Iterator[_Shift]:
     for begin, until, turn in _turns(layer, zone, days, start, end):
+        begin = max(begin, layer.active_from or begin).astimezone(UTC)
+        until = min(until, layer.active_until or until).astimezone(UTC)
+        if max(begin, start) >= min(until, end):
+            continue
         if layer.hours is None:
             yield begin, until, turn
         for hours in layer.hours or ():
@@ -119,18 +134,20 @@ def _shifts(layer: Layer, zone: ZoneInfo, days: tuple[int, ...], start: datetime
 
 
 def _turns(layer: Layer, zone: ZoneInfo, days: tuple[int, ...], start: datetime, end: datetime) -> Iterator[_Shift]:
-    def handover(day: date) -> datetime:
+    def handover(number: int) -> datetime:
         # As in RFC 5545: a time that occurs twice is the first, and one that is skipped comes an hour later.
-        return datetime.combine(day, layer.handover, zone).astimezone(UTC)
+        return _turn_start(layer, days, number).replace(tzinfo=zone).astimezone(UTC)
 
-    past_weeks = (start.date() - 2 * _DAY - layer.start).days // 7
-    number = max(0, past_weeks * len(days) // layer.turn_days - 1)
-    day = _first_day(layer, days, number)
-    while (layer.end is None or day < layer.end) and (begin := handover(day)) < end:
-        day = _first_day(layer, days, number + 1)
-        until = handover(day if layer.end is None else min(day, layer.end))
-        if until > start:
+    last = datetime.combine(layer.end, layer.handover, zone).astimezone(UTC) if layer.end else _NEVER
+    past_days = (start.date() - 2 * _DAY - layer.start).days
+    counted_days = past_days if days == _ALL_DAYS else past_days // 7 * len(days)
+    number = max(0, counted_days * _DAY // layer.turn_length - 1)
+    begin = handover(number)
+    while begin < min(end, last):
+        until = min(max(begin, handover(number + 1)), last)
+        if until > max(begin, start):  # a short turn can fall into the hour that is skipped
             yield begin, until, number
+        begin = until
         number += 1
 
 

@@ -16,7 +16,7 @@ class Cover:
         override: The ID of the override that created this cover, if any.
         replaces: The people whose place this cover takes. The others in lower ranks stay on call. If none of these
             people is on call, an override has no effect, and a calendar event replaces everybody.
-        turn: For the shift of a layer, how many turns the layer has had before it.
+        turn, layer: For the shift of a layer, how many turns the layer has had before it, and the layer's index.
     """
 
     start: datetime
@@ -26,6 +26,7 @@ class Cover:
     override: str = ""
     replaces: frozenset[str] = frozenset()
     turn: int = 0
+    layer: int = 0
 
 
 @dataclass(frozen=True, slots=True)

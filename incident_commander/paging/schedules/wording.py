@@ -1,10 +1,18 @@
 """Formats people and times for messages about schedules."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
 from .turns import Turn
+
+NOBODY = "(nobody)"
+"""How an empty turn of a layer is shown and typed."""
+
+
+def turns_text(turns: Iterable[Sequence[str]]) -> str:
+    """Format the turns of a layer as `ana, ben + cleo, (nobody)`."""
+    return ", ".join(" + ".join(turn) or NOBODY for turn in turns)
 
 
 def people_text(people: Sequence[str]) -> str:

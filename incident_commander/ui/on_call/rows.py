@@ -11,7 +11,7 @@ from ...domain.base import Value
 from ...domain.texts.reader_zone import local, reader_zone
 from ...paging.on_call.changes import ShiftChange
 from ...paging.schedules.model import Layer
-from ...paging.schedules.wording import people_text, period_text
+from ...paging.schedules.wording import people_text, period_text, turns_text
 from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview
 from ..operator import sentence
 from .times import in_reader_zone, shift_time
@@ -165,11 +165,16 @@ def _bar(turn: OnCallTurn, now: datetime, midnight: datetime, people: Mapping[st
 
 
 def _layer(key: str, layer: Layer, schedule_zone: str) -> LayerRow:
-    turn = layer.rotation.capitalize() if layer.every == 1 else f"Every {layer.turn_days} days"
-    rule = f"{turn} at {layer.handover:%H:%M} {layer.time_zone or schedule_zone}, from {layer.start:%a %d %b %Y}"
+    length = f"{layer.every} hours" if layer.rotation == "hourly" else f"{layer.turn_days} days"
+    turn = layer.rotation.capitalize() if layer.every == 1 else f"Every {length}"
+    zone = ZoneInfo(layer.time_zone or schedule_zone)
+    rule = f"{turn} at {layer.handover:%H:%M} {zone.key}, from {layer.start:%a %d %b %Y}"
     rule += f" to {layer.end:%a %d %b %Y}" if layer.end else ""
     rule += "".join(f" · {each.written}" for each in layer.hours or ())
-    return LayerRow(id=key, people=", ".join(" + ".join(each) for each in layer.people), rule=rule)
+    limits = (("Applies from", layer.active_from), ("Applies until", layer.active_until))
+    rule += "".join(f" · {label} {at.astimezone(zone):%a %d %b %Y, %H:%M}" for label, at in limits if at)
+    rule += " · On call together with the previous layer" if layer.joins_previous else ""
+    return LayerRow(id=key, people=turns_text(layer.people), rule=rule)
 
 
 def _turn(turn: OnCallTurn, now: datetime) -> TurnRow:

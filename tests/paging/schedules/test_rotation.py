@@ -72,7 +72,7 @@ def test_new_schedules_replace_the_old_ones_in_place(tmp_path: Path) -> None:
         ('"ana", "ben"', '"ana", "bne"', r":22: .*'bne' is not under \[people\]; do you mean 'ben'"),
         ('people = "cleo"', 'people = "chat"', r":28: .*'chat' is not under \[people\]"),
         ('["ana", "ben"]', "[]", r":22: .*list the people"),
-        ('"weekly"', '"monthly"', r":23: .*write 'daily' or 'weekly'"),
+        ('"weekly"', '"monthly"', r":23: .*write 'hourly', 'daily' or 'weekly'"),
         ('rotation = "weekly"', "every = 0", r":23: .*greater than or equal to 1"),
         ('rotation = "weekly"', "every = 100", r":21: .*lower 'every'"),
         ("handover =", "handoff =", r":25: .*unknown key; do you mean 'handover'"),

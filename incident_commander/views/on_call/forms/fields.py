@@ -113,7 +113,10 @@ class Draft:
             return
         old, new = before.layers[number], after.layers[number]
         if len(old.people) != len(new.people) or set(old.everybody) != set(new.everybody):
-            layer["start"] = start_that_keeps_turn(before, after, number, self.now).isoformat()
+            start = start_that_keeps_turn(before, after, number, self.now)
+            layer["start"] = start.date().isoformat()
+            if start.time() != new.handover:
+                layer["handover"] = f"{start:%H:%M}"
 
     def remove(self, key: str, name: str) -> None:
         """Remove a person, a channel or a schedule, and take it out of the steps of all routes."""

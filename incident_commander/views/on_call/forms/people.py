@@ -85,8 +85,8 @@ def _account(draft: Draft, name: str, choice: str) -> str:
 def _leave_layers(draft: Draft, title: str, schedule: Document, name: str) -> None:
     for index, layer in enumerate(schedule.get("layers", ())):
         turns = [[turn] if isinstance(turn, str) else turn for turn in layer["people"]]
-        remaining = [left for turn in turns if (left := [each for each in turn if each != name])]
-        if not remaining:
+        remaining = [[each for each in turn if each != name] for turn in turns if set(turn) != {name}]
+        if not any(remaining):
             raise RoutingError(f"{name} is the only person in a layer of {title}; change that layer first")
         if remaining != turns:
             draft.set_turns(schedule, index, remaining)

@@ -1,13 +1,18 @@
 """The forms for schedules and for the layers of a rotation."""
 
-from datetime import timedelta
+from datetime import datetime, timedelta
+from zoneinfo import ZoneInfo
 
 from ....paging.routes.documents import Document
 from ....paging.routes.routing_file import RoutingError
+from ....paging.schedules.wording import NOBODY, turns_text
 from .fields import Answers, Draft, Form, FormField, heading, listed, number, select
 
 HOURS_EXAMPLE = "Mon-Fri 09:00-17:00 Europe/Berlin"
 _PEOPLE_IN_EXAMPLE = 10
+_ROTATIONS = (("weekly", "Weekly"), ("daily", "Daily"), ("hourly", "Hourly"))
+_OVERLAPS = (("", "Replace the previous layer"), ("joins", "Be on call together with the previous layer"))
+_LIMITS = {"active_from": "Applies from", "active_until": "Applies until"}
 _GAPS = (("", "Warn when nobody is on call"), ("planned", "Do not warn about gaps"))
 
 
@@ -43,15 +48,21 @@ def layer_form(draft: Draft, subject: str) -> Form:
     """Return the form for a layer. `subject` is the layer's number, or 0 for a new one, a space and the schedule."""
     place, name, layers = _place(draft, subject)
     layer: Document = layers[place - 1] if place else {}
+    zone = ZoneInfo(layer.get("time_zone") or draft.section("schedules")[name].get("time_zone") or "UTC")
+    fields = [*_layer_fields(draft, layer), *_limit_fields(layer, zone)]
+    if place != 1:
+        overlap = "joins" if layer.get("joins_previous") else ""
+        fields.append(select("joins_previous", "Where layers overlap", overlap, _OVERLAPS, wide=True))
 
     def apply(answers: Answers) -> None:
         if place and "people" in answers.changed and answers.changed.isdisjoint(("start", "rotation", "every")):
             draft.set_turns(draft.section("schedules")[name], place - 1, _turns(answers["people"]))
         _layer(layer, answers)
+        answers.copy_to(layer, joins_previous=bool, **dict.fromkeys(_LIMITS, lambda typed: _moment(typed, zone)))
         layers.extend(() if place else (layer,))
 
     title = f"Edit layer {place} of {name}" if place else f"Add a layer to {name}"
-    return Form(title, _layer_fields(draft, layer), apply, is_removable=bool(place) and len(layers) > 1)
+    return Form(title, fields, apply, is_removable=bool(place) and len(layers) > 1)
 
 
 def removal_of_schedule(draft: Draft, name: str) -> Form:
@@ -67,7 +78,13 @@ def removal_of_schedule(draft: Draft, name: str) -> Form:
 
 def removal_of_layer(draft: Draft, subject: str) -> Form:
     place, name, layers = _place(draft, subject)
-    return Form(f"Remove layer {place} of {name}", [], lambda _: layers.__delitem__(place - 1))
+
+    def apply(_: Answers) -> None:
+        removed = layers.pop(place - 1)
+        if place <= len(layers) and not removed.get("joins_previous"):
+            layers[place - 1].pop("joins_previous", None)  # it would otherwise join a layer that it used to replace
+
+    return Form(f"Remove layer {place} of {name}", [], apply)
 
 
 def _place(draft: Draft, subject: str) -> tuple[int, str, list[Document]]:
@@ -76,14 +93,14 @@ def _place(draft: Draft, subject: str) -> tuple[int, str, list[Document]]:
 
 
 def _layer_fields(draft: Draft, layer: Document) -> list[FormField]:
-    turns = ", ".join(turn if isinstance(turn, str) else " + ".join(turn) for turn in layer.get("people", ()))
+    turns = turns_text([turn] if isinstance(turn, str) else turn for turn in layer.get("people", ()))
     start = layer.get("start", f"{draft.now - timedelta(days=1):%F}")  # yesterday, so that somebody is on call now
     example, hours = ", ".join(list(draft.section("people"))[:_PEOPLE_IN_EXAMPLE]), "; ".join(layer.get("hours", ()))
     label = "People in order, separated by commas (ana + ben means both are on call)"
     return [
         FormField(name="people", label=label, value=turns, example=example, wide=True),
-        select("rotation", "Rotation", layer.get("rotation", "weekly"), (("weekly", "Weekly"), ("daily", "Daily"))),
-        FormField(name="every", label="Weeks or days per turn", kind="number", value=str(layer.get("every", 1))),
+        select("rotation", "Rotation", layer.get("rotation", "weekly"), _ROTATIONS),
+        FormField(name="every", label="Weeks, days or hours per turn", kind="number", value=str(layer.get("every", 1))),
         FormField(name="start", label="First day", kind="date", value=start),
         FormField(name="handover", label="Handover time", kind="time", value=layer.get("handover", "09:00")),
         FormField(name="end", label="End date (optional)", kind="date", value=layer.get("end", "")),
@@ -91,8 +108,24 @@ def _layer_fields(draft: Draft, layer: Document) -> list[FormField]:
     ]
 
 
+def _limit_fields(layer: Document, zone: ZoneInfo) -> list[FormField]:
+    """Return a field for each exact start or end that the layer has, as imported layers often do."""
+    times = {key: datetime.fromisoformat(layer[key]).astimezone(zone) for key in _LIMITS if key in layer}
+    return [
+        FormField(name=key, label=f"{_LIMITS[key]} ({zone.key})", value=f"{at:%F %H:%M}") for key, at in times.items()
+    ]
+
+
+def _moment(typed: str, zone: ZoneInfo) -> str:
+    try:
+        moment = datetime.fromisoformat(typed)
+    except ValueError:
+        raise RoutingError(f"{typed[:40]!r} is not a date and a time; write it as 2026-01-05 14:30") from None
+    return moment.replace(tzinfo=moment.tzinfo or zone).isoformat()
+
+
 def _turns(written: str) -> list[list[str]]:
-    return [listed(turn, "+") for turn in listed(written)]
+    return [[] if turn == NOBODY else listed(turn, "+") for turn in listed(written)]
 
 
 def _layer(layer: Document, answers: Answers) -> Document:

@@ -1,0 +1,129 @@
+"""Compares an imported schedule, shift by shift, with the final schedule that the old tool computed."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import datetime, timedelta
+from pathlib import Path
+
+from ...domain.base import UtcDatetime, Value
+from ...domain.override import Override
+from ...paging.on_call.roster import OnCall
+from ...paging.routes.routing_file import RoutingFile
+from ...paging.schedules.turns import Cover, Turn, turns_of, turns_within
+from . import model
+from .conversion.schedules import is_imported
+
+_ROUNDING = timedelta(minutes=1)
+_CLOCK_CHANGE = timedelta(hours=1)
+
+
+class Difference(Value):
+    """A period in which different people are on call.
+
+    Attributes:
+        there, here: The people on call in the old tool and in Incident Commander. Either can be empty.
+        cause: A sentence that gives the likely cause, or an empty string if it is not known.
+    """
+
+    starts_at: UtcDatetime
+    ends_at: UtcDatetime
+    there: tuple[str, ...]
+    here: tuple[str, ...]
+    cause: str = ""
+
+
+class ScheduleComparison(Value):
+    """The result for one schedule. A shift is a period in which the same people are on call without a break.
+
+    Attributes:
+        schedule: The schedule's name in our routes.
+        shifts: The number of the old tool's shifts, plus those of its gaps in which somebody is on call here.
+        identical: The number of shifts during all of which exactly the same people are on call here.
+        not_compared: A sentence that says why the schedule could not be compared, or an empty string if it was.
+    """
+
+    schedule: str
+    shifts: int = 0
+    identical: int = 0
+    differences: tuple[Difference, ...] = ()
+    not_compared: str = ""
+
+    @property
+    def is_identical(self) -> bool:
+        """Whether the schedule was compared, and no difference was found."""
+        return not self.not_compared and not self.differences
+
+
+def compare_schedule(
+    old: model.Schedule,
+    name: str,
+    people: Mapping[str, str],
+    routes: RoutingFile,
+    overrides: Sequence[Override],
+    start: datetime,
+    end: datetime,
+) -> ScheduleComparison:
+    """Compare the schedule `name` of the routes with the old tool's, in a period that its final shifts cover.
+
+    It fetches nothing. Call it in a thread, because it computes every shift.
+
+    Args:
+        people: The name in our routes for each of the old tool's IDs. A missing ID is a deleted user.
+        overrides: The overrides that will apply once the import is saved, oldest first.
+    """
+    if reason := _why_not_comparable(old, name, routes):
+        return ScheduleComparison(schedule=name, not_compared=reason)
+    on_call = OnCall(routes.schedules, routes.people, Path())  # the folder is used only for calendars
+    on_call.set_overrides(overrides)
+    ours = on_call.turns(name, start, end)
+    unknown = {each.person: f"{each.name or each.person} (not imported)" for each in old.final_shifts or ()}
+    names = unknown | dict(people)
+    covers = [Cover(each.starts_at, each.ends_at, (names[each.person],)) for each in old.final_shifts or ()]
+    theirs = turns_of(covers, start, end, sorted({each.people[0] for each in covers}))
+    own_overrides = [each for each in overrides if each.schedule == name and not is_imported(each)]
+    strangers = {label for person, label in unknown.items() if person not in people}
+    results = [(turn, list(_differences(turn, ours))) for turn in theirs]
+    shifts = [found for turn, found in results if turn.people or found]
+    return ScheduleComparison(
+        schedule=name,
+        shifts=len(shifts),
+        identical=sum(not found for found in shifts),
+        differences=tuple(
+            each.updated({"cause": _cause(each, old, strangers, own_overrides)}) for found in shifts for each in found
+        ),
+    )
+
+
+def _why_not_comparable(old: model.Schedule, name: str, routes: RoutingFile) -> str:
+    if name not in routes.schedules:
+        return "The schedule was not imported."
+    if routes.schedules[name].is_external:
+        return "Its shifts come from a calendar, which is not read until you save the import."
+    if old.final_shifts is None:
+        return "The old tool did not provide its final schedule."
+    return ""
+
+
+def _differences(theirs: Turn, ours: Sequence[Turn]) -> Iterator[Difference]:
+    for turn in turns_within(ours, theirs.start, theirs.end):
+        if set(turn.people) != set(theirs.people):
+            yield Difference(
+                starts_at=turn.start, ends_at=turn.end, there=theirs.people, here=tuple(sorted(turn.people))
+            )
+
+
+def _cause(difference: Difference, old: model.Schedule, strangers: set[str], own_overrides: Sequence[Override]) -> str:
+    def overlaps(periods: Iterable[Override | model.Override]) -> bool:
+        return any(each.starts_at < difference.ends_at and each.ends_at > difference.starts_at for each in periods)
+
+    length = difference.ends_at - difference.starts_at
+    if strangers.intersection(difference.there):
+        return "The old tool schedules a user who was deleted or cannot be paged."
+    if overlaps(own_overrides):
+        return "An override that was added in Incident Commander applies in this period."
+    if length < _ROUNDING:
+        return "Handovers here take place on the full minute."
+    if overlaps(old.overrides):
+        return "An override in this period probably could not be converted exactly."
+    if length == _CLOCK_CHANGE:
+        return "The handover is one hour apart, probably because of daylight saving time."
+    return ""

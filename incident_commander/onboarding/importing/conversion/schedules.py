@@ -1,0 +1,209 @@
+"""Converts an imported schedule to a schedule of the routes file and its overrides."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+from pydantic import ValidationError
+
+from ....domain.override import Override
+from ....paging.routes.documents import Document
+from ....paging.schedules.model import MOST_LAYERS, Layer, Schedule
+from ....paging.schedules.rotation import rotation_covers
+from ....paging.schedules.turns import turns_of
+from ....paging.schedules.wording import time_text
+from .. import model
+from .schedules_layers import layer_of
+from .schedules_overrides import IMPORTED_PREFIX, Change, changes_of, outside, overrides_of, replaces_everybody
+
+_GAP_SEARCH = timedelta(weeks=4)
+"""How long a rotation is examined for gaps that are part of its design."""
+_ADD_A_LAYER = "Add a layer for it on the On call page."
+
+
+@dataclass(frozen=True, slots=True)
+class ConvertedSchedule:
+    """The result of converting one schedule.
+
+    Attributes:
+        document: The `[schedules.NAME]` table, or None if the schedule cannot exist here.
+        overrides: The current and future overrides, in the order in which they apply.
+    """
+
+    document: Document | None
+    overrides: tuple[Override, ...]
+    findings: tuple[model.Finding, ...]
+
+
+def convert_schedule(
+    schedule: model.Schedule, name: str, people: Mapping[str, str], now: datetime
+) -> ConvertedSchedule:
+    """Convert a schedule that is called `name` in our routes. No calendar is fetched.
+
+    Args:
+        people: The name in our routes for each of the old tool's IDs. A missing ID is a deleted user.
+    """
+    conversion = _Conversion(schedule, people, now)
+    conversion.check_zone()
+    if schedule.ical and not schedule.rotations:
+        document, changes = conversion.calendar(), conversion.overrides([], None)
+    else:
+        document, changes = conversion.rotation()
+    overrides = overrides_of(changes, name, now) if document else ()
+    return ConvertedSchedule(document, overrides, tuple(dict.fromkeys(conversion.findings)))
+
+
+def is_imported(override: Override) -> bool:
+    """Return whether an override was created by an import."""
+    return override.id.startswith(IMPORTED_PREFIX)
+
+
+@dataclass(slots=True)
+class _Conversion:
+    schedule: model.Schedule
+    people: Mapping[str, str]
+    now: datetime
+    zone: ZoneInfo = field(default_factory=lambda: ZoneInfo("UTC"))
+    findings: list[model.Finding] = field(default_factory=list)
+
+    def check_zone(self) -> None:
+        try:
+            self.zone = ZoneInfo(self.schedule.time_zone)
+        except (ZoneInfoNotFoundError, ValueError, OSError):
+            problem = f"The time zone {self.schedule.time_zone!r} is not known, so the schedule uses UTC."
+            self._report(problem, "Choose the schedule's time zone on the On call page.")
+
+    def calendar(self) -> Document | None:
+        addresses = {"ical": self.schedule.ical, "ical_overrides": self.schedule.ical_overrides}
+        document = {key: url for key, url in addresses.items() if url} | {"time_zone": self.zone.key}
+        try:
+            Schedule.model_validate(document)
+        except ValidationError:
+            problem = "The schedule was not imported, because the address of its calendar does not use HTTPS."
+            self._report(problem, "Add the schedule on the On call page, with an https:// or webcal:// address.")
+            return None
+        return document
+
+    def rotation(self) -> tuple[Document | None, list[Change]]:
+        rotations = self._usable_rotations()
+        layers = self._layers(rotations)
+        changes = self.overrides(rotations, layers)
+        if self.schedule.ical_overrides:
+            problem = "The calendar of overrides was not imported, because a rotation cannot have one."
+            self._report(problem, "Add its coming events as overrides on the On call page.")
+        if not layers:
+            problem = "The schedule was not imported, because it has no current or future shifts for any person."
+            self._report(problem, "If you still need it, add it on the On call page, and add it to its routes.")
+            return None, []
+        document: Document = {"time_zone": self.zone.key, "layers": layers}
+        if rotations and _has_planned_gaps(rotations, self.now):
+            document["warn_of_gaps"] = False
+        return document, changes
+
+    def overrides(self, rotations: Sequence[model.Rotation], layers: list[Document] | None) -> list[Change]:
+        """Convert the overrides. One that puts several people on call is added to `layers`, if there can be any."""
+        changes: list[Change] = []
+        # A schedule needs a layer, so all of its overrides become layers if it has nothing else.
+        min_people_in_layer = 2 if layers else 1
+        for count, override in enumerate(self.schedule.overrides, 1):
+            start, end = override.starts_at, override.ends_at
+            if end <= max(start, self.now):
+                continue
+            names = self._names(override.people)
+            has_room = layers is not None and len(layers) < MOST_LAYERS
+            if layers is not None and has_room and replaces_everybody(override) and len(names) >= min_people_in_layer:
+                layers.append(layer_of(_as_rotation(override, self.zone), [names], self.zone.key, self.now))
+                changes = outside(changes, start, end)
+                continue
+            added = changes_of(rotations, self.schedule.overrides[:count], self.people, self.now)
+            if any(each.person is None and each.end > self.now for each in added):
+                self._report_override(override)
+            changes += added
+        return changes
+
+    def _usable_rotations(self) -> list[model.Rotation]:
+        """Return the rotations that have not ended and can be layers, from the lowest level to the highest."""
+        usable = []
+        for rotation in sorted(self.schedule.rotations, key=lambda each: each.level):
+            begins = max(self.now, rotation.starts_at or rotation.first_turn_at)
+            if any(rotation.turns) and (rotation.ends_at is None or rotation.ends_at > begins) and self._fits(rotation):
+                usable.append(rotation)
+        for rotation in usable[MOST_LAYERS:]:
+            problem = (
+                f"The rotation {rotation.name!r} was not imported, because a schedule has at most {MOST_LAYERS} layers."
+            )
+            self._report(problem, "Add its shifts as overrides, or split the schedule.")
+        return usable[:MOST_LAYERS]
+
+    def _fits(self, rotation: model.Rotation) -> bool:
+        try:
+            layer = Layer.model_validate(layer_of(rotation, rotation.turns, self.zone.key, self.now))
+        except (ZoneInfoNotFoundError, ValueError, OSError, OverflowError):
+            reason = "its time zone, its dates or the length of its turns cannot be used here"
+            self._report(f"The rotation {rotation.name!r} was not imported, because {reason}.", _ADD_A_LAYER)
+            return False
+        if layer.turn_length != rotation.turn_length and len(rotation.turns) > 1:
+            problem = f"The turns of the rotation {rotation.name!r} were rounded to a whole number of hours."
+            self._report(problem, "Check the layer's handovers on the On call page.")
+        return True
+
+    def _layers(self, rotations: Sequence[model.Rotation]) -> list[Document]:
+        layers: list[Document] = []
+        previous_level = None
+        for rotation in rotations:
+            turns = [self._names(turn) for turn in rotation.turns]
+            if any(each not in self.people for turn in rotation.turns for each in turn):
+                outcome = (
+                    "Their turns are kept without them" if any(turns) else "Nobody else is in it, so it was left out"
+                )
+                problem = (
+                    f"The rotation {rotation.name!r} includes a user who was deleted or cannot be paged. {outcome}."
+                )
+                self._report(problem, "Check on the On call page that somebody else covers those turns.")
+            if any(turns):
+                joins = {"joins_previous": True} if rotation.level == previous_level else {}
+                layers.append(layer_of(rotation, turns, self.zone.key, self.now) | joins)
+                previous_level = rotation.level
+        return layers
+
+    def _names(self, ids: Sequence[str]) -> list[str]:
+        return list(dict.fromkeys(self.people[each] for each in ids if each in self.people))
+
+    def _report_override(self, override: model.Override) -> None:
+        subject = (
+            f"The override from {time_text(override.starts_at, self.zone)} to {time_text(override.ends_at, self.zone)}"
+        )
+        if self._names(override.people):
+            problem = f"{subject} was not fully imported, because an override here replaces people one for one."
+        elif override.people:
+            problem = f"{subject} is for a deleted user, so the people who are scheduled stay on call."
+        else:
+            problem = f"{subject} leaves nobody on call. Here, the people who are scheduled stay on call."
+        self._report(problem, "Check who is on call in that period, and add an override or a layer if necessary.")
+
+    def _report(self, problem: str, advice: str) -> None:
+        self.findings.append(model.Finding(kind="schedule", subject=self.schedule.name, problem=problem, advice=advice))
+
+
+def _as_rotation(override: model.Override, zone: ZoneInfo) -> model.Rotation:
+    return model.Rotation(
+        name="",
+        turns=(override.people,),
+        turn_length=timedelta(weeks=1),
+        first_turn_at=override.starts_at,
+        ends_at=override.ends_at,
+        time_zone=zone.key,
+    )
+
+
+def _has_planned_gaps(rotations: Sequence[model.Rotation], now: datetime) -> bool:
+    """Return whether the rotations would leave gaps even if none of them ended and no user had been deleted."""
+    lasting = [each for each in rotations if each.ends_at is None] or rotations
+    layers = [layer_of(each.updated({"ends_at": None}), each.turns, "UTC", now) for each in lasting]
+    start = max(now, *(each.starts_at or each.first_turn_at for each in lasting))
+    covers = rotation_covers(
+        Schedule.model_validate({"time_zone": "UTC", "layers": layers}), start, start + _GAP_SEARCH
+    )
+    everybody = [person for each in lasting for turn in each.turns for person in turn]
+    return not all(turn.people for turn in turns_of(covers, start, start + _GAP_SEARCH, everybody))

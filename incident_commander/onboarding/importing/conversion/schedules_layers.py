@@ -1,0 +1,86 @@
+"""Converts an imported rotation to a layer of a schedule."""
+
+from collections.abc import Iterable, Sequence
+from datetime import UTC, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from ....domain.hours import DAYS
+from ....paging.routes.documents import Document
+from ....paging.schedules.model import ROTATION_UNITS
+from ....paging.schedules.shifts import BEHIND
+from ..model import Rotation, Window
+
+_HOUR, _DAY, _WEEK = ROTATION_UNITS["hourly"], ROTATION_UNITS["daily"], ROTATION_UNITS["weekly"]
+_MINUTES_IN_DAY = 24 * 60
+_MINUTES_IN_WEEK = 7 * _MINUTES_IN_DAY
+
+
+def layer_of(rotation: Rotation, turns: Sequence[Sequence[str]], schedule_zone: str, now: datetime) -> Document:
+    """Return a rotation as a layer with these turns. Handovers are rounded to minutes, and turns to hours."""
+    zone = ZoneInfo(rotation.time_zone)
+    hours = hours_of(rotation.windows)
+    length = max(1, round(rotation.turn_length / _HOUR)) * _HOUR
+    skips_days = rotation.skips_uncovered_days and bool(hours) and not length % _DAY
+    unit = "daily" if skips_days else next(name for name, each in ROTATION_UNITS.items() if not length % each)
+    # A rotation that skips days repeats itself after a whole number of weeks.
+    first = _first_handover(rotation, len(turns) * (length.days * _WEEK if skips_days else length))
+    layer: Document = {"people": [turn[0] if len(turn) == 1 else list(turn) for turn in turns], "rotation": unit}
+    if length != ROTATION_UNITS[unit]:
+        layer["every"] = length // ROTATION_UNITS[unit]
+    layer |= {"start": first.date().isoformat(), "handover": f"{first:%H:%M}"}
+    if rotation.time_zone != schedule_zone:
+        layer["time_zone"] = rotation.time_zone
+    if hours:
+        layer["hours"] = hours
+    if hours and unit == "daily":
+        layer["count_days"] = "covered" if skips_days else "all"
+    starts_at = rotation.starts_at or rotation.first_turn_at
+    if starts_at > max(now - BEHIND, first.astimezone(UTC)):
+        layer["active_from"] = starts_at.astimezone(zone).isoformat()
+    return layer | (_ending(rotation.ends_at.astimezone(zone), first) if rotation.ends_at else {})
+
+
+def hours_of(windows: Iterable[Window]) -> list[str]:
+    """Return windows as weekly hours, such as `Mon-Fri 09:00-17:00 Europe/Berlin`. It is empty if they always apply."""
+    days_by_range: dict[tuple[int, int, str], set[int]] = {}
+    for window in windows:
+        day, start = divmod(window.start_minute % _MINUTES_IN_WEEK, _MINUTES_IN_DAY)
+        length = window.end_minute - window.start_minute
+        if length >= _MINUTES_IN_WEEK:
+            return []
+        days_by_range.setdefault((start, start + length, window.time_zone), set()).add(day)
+    hours = []
+    for (start, end, zone), days in days_by_range.items():
+        if end - start < _MINUTES_IN_DAY or end == _MINUTES_IN_DAY:
+            hours.append(
+                f"{_days_text(days)} {_clock(start)}-{'24:00' if end == _MINUTES_IN_DAY else _clock(end)} {zone}"
+            )
+        else:
+            ends = ((day, (day + end // _MINUTES_IN_DAY) % 7) for day in sorted(days))
+            hours += (f"{DAYS[day]} {_clock(start)}-{DAYS[last]} {_clock(end)} {zone}" for day, last in ends)
+    return hours
+
+
+def _first_handover(rotation: Rotation, cycle: timedelta) -> datetime:
+    """Return a local time at which the first turn begins, and that is not after the rotation takes effect."""
+    first = rotation.first_turn_at.astimezone(ZoneInfo(rotation.time_zone)).replace(second=0, microsecond=0, fold=0)
+    while rotation.starts_at and first.astimezone(UTC) > rotation.starts_at:
+        first -= max(1, (first - rotation.starts_at) // cycle) * cycle
+    return first
+
+
+def _ending(end: datetime, first: datetime) -> Document:
+    if end.time() == first.time() and not end.fold and end.date() > first.date():
+        return {"end": end.date().isoformat()}
+    return {"active_until": end.isoformat()}
+
+
+def _clock(minute: int) -> str:
+    return f"{minute // 60 % 24:02}:{minute % 60:02}"
+
+
+def _days_text(days: set[int]) -> str:
+    firsts = sorted(day for day in days if day - 1 not in days)
+    lasts = sorted(day for day in days if day + 1 not in days)
+    runs = zip(firsts, lasts, strict=True)
+    return ",".join(DAYS[first] if first == last else f"{DAYS[first]}-{DAYS[last]}" for first, last in runs)
