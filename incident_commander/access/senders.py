@@ -31,6 +31,12 @@ class Senders:
                     "create one with `openssl rand -hex 24`"
                 )
         self._secrets = [secret.get_secret_value().encode() for secret in secrets.values()]
+        self._names = list(secrets)
+
+    def name_of(self, key: str) -> str:
+        """Return the name under which a secret is configured, or an empty string if it is not."""
+        named = zip(self._names, self._secrets, strict=True)
+        return next((name for name, secret in named if hmac.compare_digest(secret, key.encode())), "")
 
     async def admit(self, request: HTTPConnection, body: Callable[[], Awaitable[bytes]]) -> bool:
         """Return True if the request has a valid secret or signature, or if no secrets are configured.

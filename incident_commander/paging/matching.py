@@ -23,6 +23,7 @@ from ..ingest.identity import identify, identity_reading, stage_in, usual_label
 from ..ingest.labels import short_host
 from ..ingest.stages import places_of
 from ..ingest.words.severity import has_assumed_severity, severity_of
+from .sent_fields import PREFIXES, sent_field
 
 # The names of the conditions that are not about a single label. A label's name never contains a space.
 SERVICES, ENVIRONMENTS, SERVICE_OR_MACHINE = "any service", "any environment", "service or machine"
@@ -50,13 +51,17 @@ class RouteCriteria:
     labels: Mapping[str, str] = field(default_factory=dict, hash=False)
     environment: str = ""
     assumes_severity: bool = False
+    annotations: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
 
     @classmethod
     def of(cls, alert: Alert) -> "RouteCriteria":
         about, services = identify(alert.labels), (alert.service,) if alert.service else ()
         environment = alert.environment or about.environment or ""
         places = places_of(environment, alert.namespace or about.namespace or "", about.scope)
-        return cls(alert.severity, services, places, alert.name, alert.labels, environment, has_assumed_severity(alert))
+        is_assumed = has_assumed_severity(alert)
+        return cls(
+            alert.severity, services, places, alert.name, alert.labels, environment, is_assumed, alert.annotations
+        )
 
     def named(self, services: tuple[str, ...]) -> "RouteCriteria":
         """Return the criteria that the alert would have if its service had only ever had this name, or none."""
@@ -110,6 +115,8 @@ class RouteCriteria:
             names = tuple(dict.fromkeys((*self.services, *self.original.services, *self.established_services)))
             by_machine = label == SERVICE_OR_MACHINE and (not names or self._had_no_service)
             return (*names, *(self.values("node") if by_machine else ()))
+        if label.startswith(PREFIXES):
+            return self._sent(label) or sent_field(label, self.name, self.labels, self.annotations)
         return (*self._sent(label), *filter(None, self._understood(_usual_name(label))))
 
     def exact_values(self, label: str) -> tuple[str, ...]:

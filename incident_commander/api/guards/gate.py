@@ -24,6 +24,8 @@ from ..problems import Refused
 _IN_PROCESS = "incident_commander.in_process"
 """The ASGI scope key that marks a request as an internal call within this process. External requests cannot set it."""
 
+KEY_NAME = "incident_commander.key_name"
+"""The ASGI scope key that holds the name of a sender's API key in IC_ALERT_SECRETS."""
 HAS_SECRET = "incident_commander.has_secret"
 """The ASGI scope key that records whether the sender of a change event presented a valid secret.
 
@@ -134,6 +136,7 @@ class RequestGate:
                 request.scope[HAS_SECRET] = await self._deployers.admit(request, body)
             return
         if await self._senders.admit(request, body):
+            request.scope[KEY_NAME] = self._senders.name_of(api_key(request))
             return
         remedy = "send one of IC_ALERT_SECRETS as a bearer token, an API key or a password, or sign the body with it"
         raise UnknownSender("Authorization", "alerts need the secret of their source", remedy)

@@ -20,7 +20,7 @@ from ..alert_requests import any_body, read_alerts, report_failed
 from ..body import read_json
 from ..problems import Refused
 from ..services import ApiServices
-from .protocol import RESPONSES, OpsgenieAnswer, answered, key_of, not_served, unescaped
+from .protocol import RESPONSES, OpsgenieAnswer, answered, key_of, key_team_of, not_served, unescaped
 from .request_ids import ACTIONS, NO_ALERT, RESULTS, RequestId
 
 _POSTED = ("close", "acknowledge", "notes", "tags", "details")
@@ -65,7 +65,9 @@ def alerts_router(services: ApiServices) -> APIRouter:
         def parse(body: JsonValue) -> Alert:
             fields = read_object(body, "body")
             alias = as_text(fields.get("alias")).strip() or str(uuid.uuid4())
-            return read_alert(fields | {"alias": alias}, key_of(request), datetime.now(UTC), notes)
+            return read_alert(
+                fields | {"alias": alias}, key_of(request), datetime.now(UTC), notes, key_team_of(request)
+            )
 
         alert = await read_alerts(request, services, parse)
         if failed := (await services.intake.accept((alert,))).failed:

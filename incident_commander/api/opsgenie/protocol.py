@@ -12,6 +12,7 @@ from starlette.types import Scope
 from ...access.senders import api_key
 from ...domain.base import Digest, JsonObject
 from ...ingest import integration
+from ..guards.gate import KEY_NAME
 from ..problems import Problem, Refused
 
 BEGAN = "incident_commander.opsgenie"
@@ -52,6 +53,12 @@ RESPONSES: dict[int | str, dict[str, object]] = {
 def key_of(request: Request) -> Digest:
     """Return the SHA-256 hash of the caller's API key. A missing key is hashed as the empty string."""
     return integration(api_key(request))
+
+
+def key_team_of(request: Request) -> str:
+    """Return the team that owns the caller's API key, if its name in IC_ALERT_SECRETS has the form `TEAM/SENDER`."""
+    team, slash, _ = str(request.scope.get(KEY_NAME, "")).partition("/")
+    return team if slash else ""
 
 
 def unescaped(parameter: str) -> str:

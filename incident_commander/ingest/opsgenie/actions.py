@@ -16,7 +16,7 @@ from ..events import AlertEvents
 from ..fields import shorten
 from ..intake import Intake
 from ..placement import Placement, firing_alert
-from .alerts import SOURCE, TINY_DIGITS, belongs_to, fields_of, identity_of, read_alert
+from .alerts import KEY_TEAM, SOURCE, TINY_DIGITS, belongs_to, fields_of, identity_of, read_alert
 
 IdentifierType = Literal["id", "alias", "tiny"]
 
@@ -111,7 +111,8 @@ class OwnAlerts:
             if (firing := await firing_alert(unit, stored.alert.fingerprint)) is None:
                 return
             fields = fields_of(firing.alert)
-            alert = read_alert(fields | changed(fields), self.key, datetime.now(UTC), [])
+            key_team = firing.alert.annotations.get(KEY_TEAM, "")
+            alert = read_alert(fields | changed(fields), self.key, datetime.now(UTC), [], key_team)
             if alert.annotations != firing.alert.annotations:
                 same = {"starts_at": firing.alert.starts_at, "service": firing.alert.service or alert.service}
                 await Placement(unit, context).place(alert.updated(same))

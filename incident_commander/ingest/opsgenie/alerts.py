@@ -24,6 +24,8 @@ ALIAS = "opsgenie_alias"
 """The annotation that stores an alert's Opsgenie alias."""
 INTEGRATION = "opsgenie_integration"
 """The annotation that stores the start of the API key's SHA-256 hash. The key cannot be recovered from this value."""
+KEY_TEAM = "opsgenie_key_team"
+"""The annotation that stores the team that owns the API key, if the key's name has the form `TEAM/SENDER`."""
 TINY_DIGITS = 7
 """The number of hex digits that are taken from a fingerprint to compute the tiny ID."""
 
@@ -39,7 +41,7 @@ _TEXTS = {
 }  # fmt: skip
 """The annotation in which each text field of an Opsgenie alert is stored."""
 _LISTS = {"tags": "opsgenie_tags", "responders": "opsgenie_responders", "actions": "opsgenie_actions"}
-_DETAIL = "details."
+DETAIL_PREFIX = "details."
 """The prefix added to the name of an Opsgenie detail if that name is reserved for another annotation."""
 _FIRING = re.compile(r"^(?:Alerts Firing:|\*\*Firing\*\*)\s+(?=Value: |Labels:)", re.MULTILINE)
 _RESOLVED = re.compile(r"^(?:Alerts Resolved:|\*\*Resolved\*\*)", re.MULTILINE)
@@ -55,11 +57,12 @@ _LINKS = ("url", "link", "problem")
 """The details that may link to the alert in its monitoring tool, such as Grafana's `url` and Zabbix's `Problem`."""
 
 
-def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[str]) -> Alert:
+def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[str], key_team: str = "") -> Alert:
     """Parse an Opsgenie request to create an alert. Unknown fields are accepted.
 
     Args:
         key: The SHA-256 hash of the sender's API key.
+        key_team: The team that owns the key, if any.
 
     Raises:
         BadAlert: The body is not an object, or has neither a message nor anything else that describes the alert.
@@ -101,10 +104,11 @@ def read_alert(body: JsonValue, key: Digest, received_at: datetime, notes: list[
         labels=labels,
         annotations={
             **{_TEXTS[name]: text for name, text in texts.items() if text},
-            **{f"{_DETAIL}{name}" if _is_reserved(name) else name: text for name, text in details.items()},
+            **{f"{DETAIL_PREFIX}{name}" if _is_reserved(name) else name: text for name, text in details.items()},
             **{_LISTS[name]: json.dumps(each, ensure_ascii=False) for name, each in listed.items() if each},
             ALIAS: alias,
             INTEGRATION: integration_name(key),
+            **({KEY_TEAM: key_team} if key_team else {}),
         },
         starts_at=received_at,
         ends_at=None,
@@ -122,11 +126,16 @@ def fields_of(alert: Alert) -> JsonObject:
         "alias": annotations[ALIAS],
         **{name: annotations.get(annotation, "") for name, annotation in _TEXTS.items()},
         **{name: json.loads(annotations.get(annotation, "[]")) for name, annotation in _LISTS.items()},
-        "details": {
-            name.removeprefix(_DETAIL): text
-            for name, text in annotations.items()
-            if name.startswith(_DETAIL) or not _is_reserved(name)
-        },
+        "details": {**details_in(annotations)},
+    }
+
+
+def details_in(annotations: Mapping[str, str]) -> dict[str, str]:
+    """Return the `details` of the request that created an alert."""
+    return {
+        name.removeprefix(DETAIL_PREFIX): text
+        for name, text in annotations.items()
+        if name.startswith(DETAIL_PREFIX) or not _is_reserved(name)
     }
 
 
@@ -159,7 +168,7 @@ def _alias(text: str) -> str:
 
 
 def _is_reserved(name: str) -> bool:
-    return name in _TEXTS.values() or name.startswith(("opsgenie_", _DETAIL))
+    return name in _TEXTS.values() or name.startswith(("opsgenie_", DETAIL_PREFIX))
 
 
 def _texts(value: JsonValue) -> list[str]:

@@ -24,6 +24,7 @@ class Labels:
 
     values: Mapping[str, str] = field(default_factory=dict, compare=False)
     matched: Hashable = None
+    annotations: Mapping[str, str] = field(default_factory=dict, compare=False, repr=False)
 
 
 class Condition(NamedTuple):
@@ -53,9 +54,16 @@ class Condition(NamedTuple):
     def criteria(self) -> RouteCriteria:
         """The criteria that routes and silences are matched against."""
         services = (self.service,) if self.service else ()
-        labels = self.labels.values
+        labels, annotations = self.labels.values, self.labels.annotations
         return RouteCriteria(
-            self.severity, services, self.places, self.name, labels, self.environment, self.assumes_severity
+            self.severity,
+            services,
+            self.places,
+            self.name,
+            labels,
+            self.environment,
+            self.assumes_severity,
+            annotations,
         )
 
 
@@ -89,9 +97,10 @@ class Conditions:
             environment, namespace, scope = about.environment or "", about.namespace or "", about.scope
         name, service, severity = str(payload["name"]), str(payload["service"]), cast("Severity", payload["severity"])
         places = places_of(environment, namespace, scope)
-        condition = Condition(name, service, severity, environment, places, labels=Labels(labels))
+        annotations = cast("Mapping[str, str]", alert.get("annotations") or {})
+        condition = Condition(name, service, severity, environment, places, labels=Labels(labels, None, annotations))
         condition = condition._replace(assumes_severity="assumes_severity" in payload)
-        return condition._replace(labels=Labels(labels, self._matched(condition.criteria)))
+        return condition._replace(labels=Labels(labels, self._matched(condition.criteria), annotations))
 
     def _matched(self, alert: RouteCriteria) -> Hashable:
         holding = (
