@@ -1,0 +1,45 @@
+"""Normalises the contact details that other tools store."""
+
+import re
+from collections.abc import Iterable
+from datetime import timedelta
+
+from ..model import Contact, Finding
+
+_SIGNIFICANT_ZERO = ("39", "225", "229", "241", "242", "378", "379")
+"""The country codes, such as Italy's, after which a leading zero is part of the number."""
+
+
+def phone_number(country_code: str, national: str) -> str | None:
+    """Return a number in the form `+14155550123`, or None if it is not a plain number with a country code."""
+    digits = re.sub(r"[\s().-]", "", national.replace("(0)", ""))
+    if not digits.startswith("+"):
+        digits = f"+{country_code}{digits if country_code in _SIGNIFICANT_ZERO else digits.removeprefix('0')}"
+    return digits if re.fullmatch(r"\+[1-9][0-9]{6,14}", digits) else None
+
+
+def in_order(contacts: Iterable[Contact]) -> tuple[Contact, ...]:
+    """Return contacts without duplicates, with the earliest first."""
+    return tuple(sorted(dict.fromkeys(contacts), key=lambda contact: contact.after))
+
+
+def unusable(person: str, method: str, after: timedelta) -> Finding:
+    """Return the finding for a notification step whose contact cannot be used."""
+    return Finding(
+        kind="person",
+        subject=person,
+        problem=f"The notification by {method} after {after // timedelta(minutes=1)} minutes was left out, because "
+        "the contact is blocked, invalid or of a kind that is not supported.",
+        advice="Add a working phone number or email address to this person.",
+    )
+
+
+def without_rules(person: str) -> Finding:
+    """Return the finding for a person who has no notification rule that could be used."""
+    return Finding(
+        kind="person",
+        subject=person,
+        problem="No notification rule for urgent alerts was found, so all of this person's contacts are used at once.",
+        advice="Check this person's contacts, and add delays if you want them.",
+        affects_paging=False,
+    )

@@ -1,0 +1,34 @@
+"""Converts Opsgenie's heartbeats."""
+
+from datetime import timedelta
+
+from ...model import Finding, Heartbeat
+from .fetching import Account
+from .rules import SEVERITIES
+
+
+def heartbeats_of(account: Account, findings: list[Finding]) -> tuple[Heartbeat, ...]:
+    """Return the heartbeats, and add a finding for each one that is disabled."""
+    findings.extend(
+        Finding(
+            kind="heartbeat",
+            subject=each.name,
+            problem="This heartbeat is disabled in Opsgenie.",
+            advice="Leave it paused, or delete it if its job no longer runs.",
+            affects_paging=False,
+        )
+        for each in account.heartbeats
+        if not each.enabled
+    )
+    return tuple(
+        Heartbeat(
+            name=each.name,
+            interval=timedelta(**{each.interval_unit: each.interval}),
+            description=each.description,
+            message=each.alert_message,
+            severity=SEVERITIES.get(each.alert_priority, "high"),
+            tags=tuple(each.alert_tags),
+            labels={"team": each.owner_team.title} if each.owner_team.title else {},
+        )
+        for each in account.heartbeats
+    )

@@ -1,0 +1,26 @@
+"""Converts the time restrictions of Opsgenie's rotations and routing rules."""
+
+from typing import get_args
+
+from ...model import Window
+from ..times import DAY_MINUTES, EVERY_DAY, WEEK_MINUTES, minutes_between, windows_on
+from .shapes import Day, Restriction, TimeRestriction
+
+_DAYS = get_args(Day)
+
+
+def windows_of(limit: TimeRestriction, zone: str) -> tuple[Window, ...]:
+    """Return the weekly windows of a time restriction."""
+    is_daily = limit.type == "time-of-day" or not limit.restrictions
+    ranges = [limit.restriction] if is_daily and limit.restriction else limit.restrictions
+    return tuple(window for each in ranges for window in _windows(each, zone))
+
+
+def _windows(hours: Restriction, zone: str) -> tuple[Window, ...]:
+    start = hours.start_hour * 60 + hours.start_min
+    end = hours.end_hour * 60 + hours.end_min
+    if hours.start_day is None or hours.end_day is None:
+        return windows_on(EVERY_DAY, start, minutes_between(start, end, DAY_MINUTES), zone)
+    day = _DAYS.index(hours.start_day)
+    end += (_DAYS.index(hours.end_day) - day) * DAY_MINUTES
+    return windows_on([day], start, minutes_between(start, end, WEEK_MINUTES), zone)

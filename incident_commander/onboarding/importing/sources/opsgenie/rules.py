@@ -1,0 +1,122 @@
+"""Converts the routing rules of Opsgenie's teams. The labels are those of `paging/sent_fields.py`."""
+
+import re
+from collections.abc import Iterator, Sequence
+
+from .....domain.alert import Severity
+from ...model import Condition, Finding, Rule
+from ..conditions import escaped, matching, one_of
+from . import shapes
+from .fetching import Account
+from .restrictions import windows_of
+
+SEVERITIES: dict[str, Severity] = {"P1": "critical", "P2": "high", "P3": "medium", "P4": "low", "P5": "low"}
+_TEXT_FIELDS = ("message", "alias", "description", "source", "entity")
+_LIST_FIELDS = ("tags", "actions")
+_PATTERNS = {"contains": ".*{}.*", "starts-with": "{}.*", "ends-with": ".*{}"}
+
+
+def rules_of(account: Account, findings: list[Finding]) -> tuple[Rule, ...]:
+    """Return the rules of all teams, and add findings about what senders have to send."""
+    rules = tuple(
+        rule
+        for team in account.teams.values()
+        for stored in account.routing_rules[team.id]
+        for rule in _alternatives(team, stored)
+    )
+    if rules:
+        findings.extend(_DIFFERENCES)
+    return rules
+
+
+def _alternatives(team: shapes.Team, stored: shapes.RoutingRule) -> Iterator[Rule]:
+    conditions = stored.criteria.in_effect
+    is_any = stored.criteria.type == "match-any-condition" and conditions
+    for group in [[each] for each in conditions] if is_any else [conditions]:
+        priorities = set(SEVERITIES)
+        understood, unknown = [], []
+        for each in group:
+            if (allowed := _priorities(each)) is not None and allowed & priorities:
+                priorities &= allowed
+            elif condition := _condition(each):
+                understood.append(condition)
+            else:
+                unknown.append(_as_shown(each))
+        if len(priorities & {"P4", "P5"}) == 1:  # a severity cannot tell these two apart
+            understood.append(one_of("opsgenie:priority", sorted(priorities)))
+        yield Rule(
+            name=team.name if stored.is_default or not stored.name else f"{team.name}: {stored.name}",
+            scope=(one_of("opsgenie:team", (team.name, team.id)),),
+            conditions=tuple(understood),
+            unknown_conditions=tuple(unknown),
+            severities=_severities(sorted(priorities)),
+            windows=windows_of(stored.time_restriction, stored.timezone),
+            escalation=None if stored.notify.type == "none" else stored.notify.id,
+        )
+
+
+def _severities(priorities: Sequence[str]) -> tuple[Severity, ...] | None:
+    return None if len(priorities) == len(SEVERITIES) else tuple(dict.fromkeys(SEVERITIES[each] for each in priorities))
+
+
+def _priorities(stored: shapes.Condition) -> set[str] | None:
+    """Return the priorities that a condition allows, or None if it is not a known condition on the priority."""
+    expected = stored.expected_value.upper()
+    if stored.field != "priority" or expected not in SEVERITIES:
+        return None
+    allowed = {
+        "equals": {expected},
+        "greater-than": {each for each in SEVERITIES if each < expected},  # P1 is the greatest priority
+        "less-than": {each for each in SEVERITIES if each > expected},
+    }.get(stored.operation)
+    return set(SEVERITIES) - allowed if allowed is not None and stored.negated else allowed
+
+
+def _condition(stored: shapes.Condition) -> Condition | None:
+    expected, negated = stored.expected_value, stored.negated
+    if stored.field in ("extra-properties", "details") and stored.operation in ("contains-key", "contains-value"):
+        return one_of(f"opsgenie:detail-{stored.operation.removeprefix('contains-')}s", [expected], negated=negated)
+    if stored.field == "extra-properties" and stored.key:
+        label = f"opsgenie:details.{stored.key}"
+    elif stored.field in (*_TEXT_FIELDS, *_LIST_FIELDS):
+        label = f"opsgenie:{stored.field}"
+    else:
+        return None
+    if stored.operation == "equals" or (stored.operation == "contains" and stored.field in _LIST_FIELDS):
+        return one_of(label, [expected], negated=negated)
+    if stored.operation == "is-empty":
+        return one_of(label, [""], negated=negated)
+    pattern = _pattern(stored.operation, expected)
+    return None if pattern is None else matching(label, pattern, negated=negated)
+
+
+def _pattern(operation: str, expected: str) -> str | None:
+    if operation == "matches":
+        return expected
+    if operation == "equals-ignore-whitespace":
+        return r"\s*".join(["", *map(escaped, re.sub(r"\s", "", expected)), ""])
+    return _PATTERNS[operation].format(escaped(expected)) if operation in _PATTERNS else None
+
+
+def _as_shown(stored: shapes.Condition) -> str:
+    words = (stored.field, stored.key, "not" if stored.negated else "", stored.operation, stored.expected_value)
+    return " ".join(filter(None, words))
+
+
+_DIFFERENCES = (
+    Finding(
+        kind="account",
+        subject="Teams of alerts",
+        problem="A team's routes apply only to alerts that identify the team. An alert for several teams takes only "
+        "the first matching route, and responders that are not teams are not paged.",
+        advice="Make sure that each sender lists the team in responders, sends a team label, or uses a key whose name "
+        "in IC_ALERT_SECRETS is TEAM/SENDER.",
+    ),
+    Finding(
+        kind="account",
+        subject="Priorities",
+        problem="Opsgenie escalates alerts of every priority. Here, a P3 alert notifies only the first step of its "
+        "route, and P4 and P5 alerts notify nobody.",
+        advice="Send P1 or P2 for every alert that must wake somebody up.",
+    ),
+)

@@ -1,0 +1,164 @@
+"""Converts Opsgenie's schedules, with their overrides, forwardings and final timelines."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from ...model import Finding, Override, Rotation, Schedule, Shift
+from ..source import COMPARED_PERIOD
+from ..times import handover_zone, on_the_clock, within
+from . import shapes
+from .fetching import Account
+from .restrictions import windows_of
+
+_TURN_UNITS = {"hourly": timedelta(hours=1), "daily": timedelta(days=1), "weekly": timedelta(weeks=1)}
+
+
+def schedules_of(account: Account, now: datetime, findings: list[Finding]) -> tuple[Schedule, ...]:
+    """Return the enabled schedules, and add findings about what was left out."""
+    readers = [_ScheduleReader(each, account, now, findings) for each in account.schedules]
+    for reader in readers:
+        if not reader.stored.enabled:
+            reader.note(
+                "This schedule is disabled in Opsgenie, so nobody is on call in it, and it was left out.",
+                "If you need it, enable it in Opsgenie and import again.",
+                affects_paging=False,
+            )
+    return tuple(reader.schedule() for reader in readers if reader.stored.enabled)
+
+
+@dataclass(frozen=True, slots=True)
+class _ScheduleReader:
+    stored: shapes.Schedule
+    account: Account
+    now: datetime
+    findings: list[Finding]
+
+    def note(self, problem: str, advice: str, *, affects_paging: bool = True) -> None:
+        name = self.stored.name
+        self.findings.append(
+            Finding(kind="schedule", subject=name, problem=problem, advice=advice, affects_paging=affects_paging)
+        )
+
+    def schedule(self) -> Schedule:
+        current = dict(self._current_rotations())
+        rotations = [self._rotation(name, each) for name, each in current.items()]
+        overrides = list(self._overrides(current))
+        people = {person for each in rotations for turn in each.turns for person in turn}
+        people.update(person for each in overrides for person in each.people)
+        return Schedule(
+            id=self.stored.id,
+            name=self.stored.name,
+            time_zone=self.stored.timezone,
+            rotations=tuple(rotations),
+            overrides=(*overrides, *self._forwardings(people)),
+            final_shifts=self._final_shifts(),
+        )
+
+    def _current_rotations(self) -> Iterator[tuple[str, shapes.Rotation]]:
+        """Yield the rotations that have not ended, each under a unique name, by which overrides refer to it."""
+        names = [each.name for each in self.stored.rotations]
+        for number, each in enumerate(self.stored.rotations, 1):
+            name = each.name if each.name and names.count(each.name) == 1 else f"{each.name or 'Rotation'} ({number})"
+            if (each.end_date and each.end_date <= self.now) or not each.participants:
+                continue
+            if each.type in _TURN_UNITS:
+                yield name, each
+            else:
+                self.note(
+                    f"The rotation {name} has the unknown type {each.type}, and was left out.",
+                    "Add a layer for it to the schedule.",
+                )
+
+    def _rotation(self, name: str, stored: shapes.Rotation) -> Rotation:
+        zone = self.stored.timezone
+        length = _TURN_UNITS[stored.type] * (stored.length or 1)
+        windows = windows_of(stored.time_restriction, zone)
+        periods = self._regular_periods(stored)
+        handovers = [] if windows else [each.start_date for each in periods]
+        is_restricted_daily = bool(windows) and stored.type == "daily"
+        return Rotation(
+            name=name,
+            turns=tuple(map(self._people, stored.participants)),
+            turn_length=length,
+            first_turn_at=stored.start_date,
+            ends_at=stored.end_date,
+            time_zone=handover_zone(stored.start_date, length, zone, handovers),
+            windows=windows,
+            skips_uncovered_days=is_restricted_daily and not self._counts_every_day(stored, length, periods),
+        )
+
+    def _regular_periods(self, rotation: shapes.Rotation) -> list[shapes.Period]:
+        timeline = self.account.timelines[self.stored.id]
+        listed = timeline.final_timeline.rotations if timeline else []
+        return [
+            period for each in listed if each.id == rotation.id for period in each.periods if period.type == "default"
+        ]
+
+    def _counts_every_day(self, rotation: shapes.Rotation, length: timedelta, periods: list[shapes.Period]) -> bool:
+        """Return whether the timeline advances a rotation on days without a shift too, which the API does not state."""
+        for period in periods:
+            turn = on_the_clock(rotation.start_date, period.start_date, self.stored.timezone) // length
+            expected = rotation.participants[turn % len(rotation.participants)]
+            if period.recipient.type == "user" and period.recipient.id != expected.id:
+                return False
+        return True
+
+    def _people(self, participant: shapes.Reference) -> tuple[str, ...]:
+        if participant.type == "none":
+            return ()
+        if participant.type in ("user", ""):
+            return (participant.id,)
+        if participant.type == "team" and (team := self.account.teams.get(participant.id)):
+            self.note(
+                f"The team {team.name} takes turns in this schedule. All of its current members are on call then.",
+                "Remove the people who should not be paged from these turns.",
+            )
+            return team.member_ids
+        self.note(
+            f"The {participant.type} {participant.title} takes turns in this schedule. Only people can take turns "
+            "here, so these turns are empty.",
+            "Put people into these turns, or add a later step to the routes that page this schedule.",
+        )
+        return ()
+
+    def _overrides(self, rotations: dict[str, shapes.Rotation]) -> Iterator[Override]:
+        for each in self.account.overrides[self.stored.id]:
+            ids = {rotation.id for rotation in each.rotations}
+            names = tuple(name for name, rotation in rotations.items() if rotation.id in ids)
+            if each.end_date <= self.now:
+                continue
+            if ids and not names:
+                self.note(
+                    f"The override for {each.user.title} was left out, because its rotation was not imported.",
+                    "Add the override yourself if it is still needed.",
+                )
+                continue
+            people = self._people(each.user)
+            yield Override(people=people, starts_at=each.start_date, ends_at=each.end_date, rotations=names)
+
+    def _forwardings(self, people: set[str]) -> Iterator[Override]:
+        for each in self.account.forwardings:
+            end = each.end_date or self.now + COMPARED_PERIOD
+            if each.from_user.id in people and end > max(self.now, each.start_date):
+                yield Override(
+                    people=(each.to_user.id,), starts_at=each.start_date, ends_at=end, replaces=each.from_user.id
+                )
+
+    def _final_shifts(self) -> tuple[Shift, ...] | None:
+        timeline = self.account.timelines[self.stored.id]
+        if timeline is None:
+            return None
+        shifts = (
+            Shift(person=person, name=name, starts_at=period.start_date, ends_at=period.end_date)
+            for rotation in timeline.final_timeline.rotations
+            for period in rotation.periods
+            for person, name in self._on_call(period.recipient)
+        )
+        return within(shifts, self.now, self.now + COMPARED_PERIOD)
+
+    def _on_call(self, recipient: shapes.Reference) -> list[tuple[str, str]]:
+        """Return the IDs and names in a shift. An escalation stands for itself, so that the comparison shows it."""
+        if recipient.type == "team" and (team := self.account.teams.get(recipient.id)):
+            return [(member.user.id, member.user.title) for member in team.members]
+        return [] if recipient.type == "none" or not recipient.id else [(recipient.id, recipient.title)]

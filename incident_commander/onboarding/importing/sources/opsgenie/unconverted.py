@@ -1,0 +1,49 @@
+"""Reports the Opsgenie objects that have no counterpart in an import."""
+
+from collections.abc import Iterator
+
+from ...model import Finding
+from . import shapes
+from .fetching import Account
+
+
+def unconverted(account: Account) -> Iterator[Finding]:
+    """Yield a finding for each integration, policy, maintenance period and forwarding rule that is in effect."""
+    yield from (_integration(each, account) for each in account.integrations if each.enabled)
+    for name in sorted(each.name for each in account.policies if each.enabled):
+        yield Finding(
+            kind="rule",
+            subject=name,
+            problem="This policy was not imported, so it no longer changes, delays, suppresses or closes alerts.",
+            advice="Make the change in the sender, or add a route or a mute with the same conditions.",
+        )
+    for period in account.maintenance:
+        if period.status not in ("past", "cancelled"):
+            yield Finding(
+                kind="rule",
+                subject=period.description or f"Maintenance {period.id}",
+                problem="This maintenance period was not imported, so alerts page people during it.",
+                advice="Add a silence for the same period.",
+            )
+    if account.forwardings:
+        yield Finding(
+            kind="account",
+            subject="Forwarding rules",
+            problem="Forwarding rules became overrides in schedules, which last 90 days if the rule has no end. "
+            "A step that names a person directly still pages that person.",
+            advice="Check the routes that name people who are away.",
+        )
+
+
+def _integration(integration: shapes.Integration, account: Account) -> Finding:
+    team = account.teams.get(integration.team_id)
+    if team:
+        routing = f"name its key {team.name}/{integration.name} in IC_ALERT_SECRETS, or send the label team={team.name}"
+    else:
+        routing = "make sure that its alerts list a team in responders or have a team label"
+    return Finding(
+        kind="rule",
+        subject=integration.name,
+        problem=f"The key, filters and field templates of this {integration.type} integration were not imported.",
+        advice=f"If it sends alerts, point it at Incident Commander, and {routing}.",
+    )

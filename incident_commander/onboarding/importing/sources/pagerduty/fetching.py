@@ -1,0 +1,137 @@
+"""Fetches the configuration of a PagerDuty account."""
+
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from typing import TypeVar
+
+from ...client import Client, Parameters
+from ...model import Finding
+from ..reading import MAX_PAGES, Stage, endless, if_available, optional, segment, unavailable
+from ..source import COMPARED_PERIOD, ReportProgress
+from . import shapes
+from .shapes import Page, Reference
+
+ENTRIES_PER_PAGE = 100
+OVERRIDES_PERIOD = timedelta(days=365)
+"""How far ahead overrides are read. PagerDuty lists them only for a period."""
+
+T = TypeVar("T", bound=Reference)
+
+
+@dataclass(slots=True)
+class Account:
+    """What was read from PagerDuty.
+
+    Attributes:
+        overrides: The overrides by the ID of their schedule.
+        routers: Each event orchestration with its router.
+        event_rule_owners: The names of the orchestrations, services and rulesets whose rules can change events.
+    """
+
+    users: list[shapes.User] = field(default_factory=list)
+    teams: list[Reference] = field(default_factory=list)
+    schedules: list[shapes.Schedule] = field(default_factory=list)
+    overrides: dict[str, list[shapes.Entry]] = field(default_factory=dict)
+    shift_based_schedules: list[Reference] = field(default_factory=list)
+    policies: list[shapes.EscalationPolicy] = field(default_factory=list)
+    services: list[shapes.Service] = field(default_factory=list)
+    routers: list[tuple[shapes.Orchestration, shapes.Path]] = field(default_factory=list)
+    event_rule_owners: set[str] = field(default_factory=set)
+    maintenance: list[shapes.MaintenanceWindow] = field(default_factory=list)
+
+
+async def fetch_account(client: Client, now: datetime, report: ReportProgress, findings: list[Finding]) -> Account:
+    """Read an account, and add a finding for each optional resource that is not available. Raises ImportFailed."""
+    return await _Fetcher(client, now, findings).fetch(report)
+
+
+@dataclass(slots=True)
+class _Fetcher:
+    client: Client
+    now: datetime
+    findings: list[Finding]
+    account: Account = field(default_factory=Account)
+
+    async def fetch(self, report: ReportProgress) -> Account:
+        account, findings = self.account, self.findings
+        people = Stage(report, "Reading people", 0.0, 0.3)
+        people.reached(0, 1)
+        included: Parameters = {"include[]": ["contact_methods", "notification_rules"], "total": "true"}
+        account.users = await self._list(Page[shapes.User], "users", included, people)
+        account.teams = await optional(self._list(Page[Reference], "teams"), "Teams", findings)
+
+        schedules = await self._list(Page[Reference], "schedules")
+        newer = await optional(self._list(Page[Reference], "v3/schedules"), "Shift-based schedules", findings)
+        layered = {each.id for each in schedules}
+        account.shift_based_schedules = [each for each in newer if each.id not in layered]
+        account.schedules = await Stage(report, "Reading schedules", 0.3, 0.6).read_each(schedules, self._schedule)
+
+        services = Stage(report, "Reading services", 0.6, 0.9)
+        services.reached(0, 1)
+        strategies = {"include[]": "escalation_rule_assignment_strategies"}
+        # Plans without round robin refuse to include the strategies.
+        policies = await if_available(self._list(Page[shapes.EscalationPolicy], "escalation_policies", strategies))
+        account.policies = policies or await self._list(Page[shapes.EscalationPolicy], "escalation_policies")
+        account.services = await self._list(Page[shapes.Service], "services", {"include[]": "integrations"})
+        await services.read_each(account.services, self._service_rules)
+        await self._event_rules(Stage(report, "Reading event rules", 0.9, 1.0))
+        return account
+
+    async def _event_rules(self, stage: Stage) -> None:
+        windows = self._list(Page[shapes.MaintenanceWindow], "maintenance_windows", {"filter": "open"})
+        self.account.maintenance = await optional(windows, "Maintenance windows", self.findings)
+        rulesets = await optional(self._list(Page[Reference], "rulesets"), "Rulesets", self.findings)
+        self.account.event_rule_owners.update(each.title for each in rulesets)
+        self.account.routers = await optional(self._routers(stage), "Event orchestrations", self.findings)
+
+    async def _schedule(self, listed: Reference) -> shapes.Schedule:
+        path = f"schedules/{segment(listed.id)}"
+        # Without the parameter `time_zone`, restrictions are in the schedule's own zone.
+        answer = await self.client.get(shapes.ScheduleAnswer, path, self._period(COMPARED_PERIOD))
+        untruncated = {**self._period(OVERRIDES_PERIOD), "overflow": "true"}
+        overrides = await self.client.get(Page[shapes.Entry], f"{path}/overrides", untruncated)
+        self.account.overrides[listed.id] = overrides.entries
+        return answer.schedule
+
+    def _period(self, length: timedelta) -> dict[str, str]:
+        start = self.now.astimezone(UTC).replace(microsecond=0)
+        end = start + length + timedelta(seconds=1 if self.now.microsecond else 0)
+        return {"since": f"{start:%Y-%m-%dT%H:%M:%SZ}", "until": f"{end:%Y-%m-%dT%H:%M:%SZ}"}
+
+    async def _service_rules(self, service: shapes.Service) -> None:
+        await self._note_rules(service, f"event_orchestrations/services/{segment(service.id)}", "Service event rules")
+
+    async def _note_rules(self, owner: Reference, path: str, subject: str) -> None:
+        answer = await if_available(self.client.get(shapes.PathAnswer, path))
+        if answer is None:
+            self.findings.append(unavailable(subject))
+        elif answer.orchestration_path.rules:
+            self.account.event_rule_owners.add(owner.title)
+
+    async def _routers(self, stage: Stage) -> list[tuple[shapes.Orchestration, shapes.Path]]:
+        return await stage.read_each(await self._list(Page[Reference], "event_orchestrations"), self._router)
+
+    async def _router(self, listed: Reference) -> tuple[shapes.Orchestration, shapes.Path]:
+        path = f"event_orchestrations/{segment(listed.id)}"
+        orchestration = (await self.client.get(shapes.OrchestrationAnswer, path)).orchestration
+        await self._note_rules(listed, f"{path}/global", "Global event rules")
+        return orchestration, (await self.client.get(shapes.PathAnswer, f"{path}/router")).orchestration_path
+
+    async def _list(
+        self, shape: type[Page[T]], path: str, parameters: Parameters | None = None, stage: Stage | None = None
+    ) -> list[T]:
+        listed: dict[str, T] = {}
+        offset = 0
+        for _ in range(MAX_PAGES):
+            position: Parameters = {"limit": ENTRIES_PER_PAGE, "offset": offset}
+            page = await self.client.get(shape, path, {**(parameters or {}), **position})
+            has_news = any(each.id not in listed for each in page.entries)
+            listed.update((each.id, each) for each in page.entries)
+            offset += len(page.entries)
+            if stage:
+                stage.reached(offset, page.total)
+            if not page.more:
+                return list(listed.values())
+            if not has_news:
+                break
+        raise endless(path)

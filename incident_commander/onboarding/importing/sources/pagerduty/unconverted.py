@@ -1,0 +1,70 @@
+"""Reports the PagerDuty objects and settings that have no counterpart in an import."""
+
+from collections.abc import Iterator
+
+from ...model import Finding
+from . import shapes
+from .fetching import OVERRIDES_PERIOD, Account
+
+
+def unconverted(account: Account) -> Iterator[Finding]:
+    """Yield findings for shift-based schedules, event rules, maintenance windows and the settings of services."""
+    for schedule in account.shift_based_schedules:
+        yield Finding(
+            kind="schedule",
+            subject=schedule.title,
+            problem="This is a shift-based schedule, which cannot be imported. The steps that page it reach nobody.",
+            advice="Create the schedule yourself, and add it to the routes that need it.",
+        )
+    if account.schedules:
+        yield Finding(
+            kind="account",
+            subject="Overrides",
+            problem=f"Overrides that start more than {OVERRIDES_PERIOD.days} days from now were not read.",
+            advice="If you have any, add them yourself.",
+            affects_paging=False,
+        )
+    for owner in sorted(account.event_rule_owners):
+        yield Finding(
+            kind="rule",
+            subject=owner,
+            problem="Its event rules were not imported, so they no longer change, suppress or redirect events.",
+            advice="Make the changes in the sender, or add routes and mutes with the same conditions.",
+        )
+    for window in account.maintenance:
+        services = ", ".join(each.title for each in window.services)
+        yield Finding(
+            kind="rule",
+            subject=window.description or window.title,
+            problem=f"This maintenance window was not imported, so alerts of {services} page people during it.",
+            advice="Add a silence for the same period.",
+        )
+    for service in account.services:
+        for problem, advice in _differences(service):
+            yield Finding(kind="rule", subject=service.title, problem=problem, advice=advice)
+
+
+def _differences(service: shapes.Service) -> Iterator[tuple[str, str]]:
+    if service.status == "disabled":
+        yield (
+            "This service is disabled in PagerDuty, and was left out. Its alerts take the default route.",
+            "Stop its senders, or add a mute for it.",
+        )
+        return
+    rule = service.incident_urgency_rule
+    if any(each.urgency == "low" for each in (rule, rule.during_support_hours, rule.outside_support_hours)):
+        yield (
+            "This service has low-urgency incidents. They do not escalate, but they now notify the first level "
+            "through the same contacts as urgent ones, also at night.",
+            "If they should not wake anybody, make the low-urgency route notify a chat channel or an email address.",
+        )
+    if service.scheduled_actions:
+        yield (
+            "PagerDuty raises the urgency of open incidents when the support hours begin, which was not imported.",
+            "Review the open incidents at the start of the day.",
+        )
+    if service.acknowledgement_timeout or service.auto_resolve_timeout:
+        yield (
+            "The timeouts after which PagerDuty pages again or resolves an incident by itself were not imported.",
+            "Make sure that the senders resolve their alerts, and that people close the incidents they acknowledge.",
+        )

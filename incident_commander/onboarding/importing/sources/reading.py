@@ -1,0 +1,114 @@
+"""Helps importers to read many resources: concurrently, page by page, and with progress reports."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import Annotated, TypeVar
+from urllib.parse import quote
+from zoneinfo import ZoneInfo
+
+from pydantic import AfterValidator, BaseModel, model_validator
+
+from ..client import MAX_CONCURRENT_REQUESTS, ImportFailed, Refused
+from ..model import Finding
+from .source import Progress, ReportProgress
+
+MAX_PAGES = 1000
+"""The maximum number of pages in one list, which ends a list that would otherwise never end."""
+_UNAVAILABLE = (HTTPStatus.PAYMENT_REQUIRED, HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND)
+
+T = TypeVar("T")
+R = TypeVar("R")
+
+
+def _known_zone(name: str) -> str:
+    with suppress(KeyError, OSError):
+        return ZoneInfo(name).key
+    raise ValueError("unknown time zone")
+
+
+ZoneName = Annotated[str, AfterValidator(_known_zone)]
+
+
+class Shape(BaseModel):
+    """A part of a response. Fields that are not declared are discarded, and a null counts as a missing field."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _without_nulls(cls, sent: object) -> object:
+        return {name: value for name, value in sent.items() if value is not None} if isinstance(sent, dict) else sent
+
+
+@dataclass(frozen=True, slots=True)
+class Stage:
+    """A part of an import, during which the progress runs from the share `start` to the share `end`."""
+
+    report: ReportProgress
+    step: str
+    start: float
+    end: float
+
+    def reached(self, done: int, total: int) -> None:
+        """Report that some of the stage's objects have been read."""
+        share = min(1.0, done / total) if total else 0.0
+        self.report(Progress(self.step, min(self.end, self.start + (self.end - self.start) * share)))
+
+    async def read_each(self, items: Sequence[T], read: Callable[[T], Awaitable[R]]) -> list[R]:
+        """Read something for each item concurrently, in their order. The first failure cancels the rest."""
+        waiting = iter(enumerate(items))
+        results: dict[int, R] = {}
+
+        async def work() -> None:
+            for position, item in waiting:
+                results[position] = await read(item)
+                self.reached(len(results), len(items))
+
+        self.reached(0, len(items))
+        workers = [asyncio.create_task(work()) for _ in range(MAX_CONCURRENT_REQUESTS)]
+        try:
+            await asyncio.gather(*workers)
+        finally:
+            for worker in workers:
+                worker.cancel()
+            await asyncio.gather(*workers, return_exceptions=True)
+        return [results[position] for position in range(len(items))]
+
+
+async def if_available(request: Awaitable[T]) -> T | None:
+    """Return a response, or None if the account's plan or the key does not include the resource."""
+    try:
+        return await request
+    except Refused as refusal:
+        if refusal.status not in _UNAVAILABLE:
+            raise
+        return None
+
+
+async def optional(request: Awaitable[list[T]], subject: str, findings: list[Finding]) -> list[T]:
+    """Return a list that an import can do without. If it is not available, add a finding and return an empty list."""
+    listed = await if_available(request)
+    if listed is None:
+        findings.append(unavailable(subject))
+    return listed or []
+
+
+def unavailable(subject: str) -> Finding:
+    """Return the finding for a resource that could not be read."""
+    return Finding(
+        kind="account",
+        subject=subject,
+        problem="These could not be read, because your plan or the API key does not include them.",
+        advice="If you use them, import again with a key that may read the whole configuration.",
+    )
+
+
+def endless(path: str) -> ImportFailed:
+    """Return the error for a list whose pages repeat or never end."""
+    return ImportFailed(f"the list {path} does not end; check the address of the API, and try again")
+
+
+def segment(identifier: str) -> str:
+    """Return an ID from a response as one segment of a path."""
+    return quote(identifier, safe="")

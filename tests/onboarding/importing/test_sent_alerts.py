@@ -1,0 +1,129 @@
+"""Alerts that are posted to the Opsgenie and PagerDuty endpoints match the imported rules."""
+
+import pytest
+
+from incident_commander.domain.alert import Alert
+from incident_commander.domain.matchers import LabelMatcher
+from incident_commander.onboarding.importing.sources.opsgenie import SOURCE as OPSGENIE
+from incident_commander.onboarding.importing.sources.pagerduty import SOURCE as PAGERDUTY
+from incident_commander.paging.decisions.conditions import Conditions
+from incident_commander.paging.matching import RouteCriteria, label_matchers, mistakes
+
+from ...access.team import team_in
+from .mock_api import imported
+from .mock_opsgenie import ESCALATION, opsgenie
+from .mock_pagerduty import ROUTING_KEY, paged, pagerduty
+
+SHARED_KEY, TEAM_KEY, ORCHESTRATION_KEY = "s" * 32, "t" * 32, "R" * 32
+
+
+@pytest.fixture
+async def client(tmp_path):
+    async with team_in(tmp_path, alert_secrets={"shared": SHARED_KEY, "Payments/Prometheus": TEAM_KEY}) as team:
+        yield team.operator
+
+
+async def post(client, path, body, key=SHARED_KEY):
+    (await client.post(path, json=body, headers={"Authorization": f"GenieKey {key}"})).raise_for_status()
+
+
+async def rules_taken(client, organisation):
+    """Return the name of the first matching rule for each stored alert, by the alert's summary."""
+    taken = {}
+    for incident in (await client.get("/api/incidents")).json()["incidents"]:
+        for stored in (await client.get(f"/api/incidents/{incident['id']}")).json()["alerts"]:
+            alert = Alert.model_validate(stored["alert"])
+            paged_as = Conditions().of({**stored["alert"], "service": alert.service or "", "alert": stored["alert"]})
+            name = first_rule(organisation, RouteCriteria.of(alert))
+            assert first_rule(organisation, paged_as.criteria) == name
+            taken[alert.annotations["summary"]] = name
+    return taken
+
+
+def first_rule(organisation, alert):
+    for rule in organisation.rules:
+        written = [str(LabelMatcher(c.label, c.operator, c.value)) for c in (*rule.scope, *rule.conditions)]
+        matchers = label_matchers(written, mutes=False)
+        assert not any(map(mistakes, matchers))
+        has_severity = rule.severities is None or alert.severity in rule.severities
+        if has_severity and not rule.unknown_conditions and all(each.matches(alert) for each in matchers):
+            return rule.name
+    return None
+
+
+async def test_opsgenie_alerts_take_the_rules_of_their_team(client):
+    conditions = {
+        "tag": ("tags", "contains", "database"),
+        "message": ("message", "starts-with", "[EU]"),
+        "detail": ("extra-properties", "equals", "gold"),
+        "entity": ("entity", "matches", r"till-\d+"),
+        "priority": ("priority", "greater-than", "P2"),
+        "unknown": ("message", "matches", "(?!x).*"),
+    }
+    api = opsgenie()
+    for name, (field, operation, value) in conditions.items():
+        condition = {"field": field, "operation": operation, "expectedValue": value, "key": "tier"}
+        criteria = {"type": "match-all-conditions", "conditions": [condition]}
+        api.paths["/v2/teams/t1/routing-rules"]["data"].append(
+            {"name": name, "criteria": criteria, "notify": ESCALATION}
+        )
+    organisation = await imported(OPSGENIE, api)
+    assert organisation.rules[-2].unknown_conditions == ("message tier matches (?!x).*",)
+
+    named = {"responders": [{"type": "team", "name": "Payments"}]}
+    alerts = {
+        "tagged": ({**named, "tags": ["prod", "database"]}, "Payments: tag"),
+        "similar tag": ({**named, "tags": ["databases"]}, "Payments"),
+        "[EU] slow": (named, "Payments: message"),
+        "detailed": ({**named, "details": {"tier": "gold"}}, "Payments: detail"),
+        "till": ({**named, "entity": "till-7"}, "Payments: entity"),
+        "urgent": ({**named, "priority": "P1"}, "Payments: priority"),
+        "by ID": ({"responders": [{"type": "team", "id": "t1"}]}, "Payments"),
+        "by label": ({"tags": ["team:payments"]}, "Payments"),
+        "other team": ({"tags": ["team:payments"], "responders": [{"type": "team", "name": "Search"}]}, None),
+    }
+    for message, (fields, _) in alerts.items():
+        await post(client, "/v2/alerts", {"message": message, "priority": "P2", **fields})
+    await post(client, "/v2/alerts", {"message": "by key", "alias": "a", "priority": "P2"}, TEAM_KEY)
+    await post(client, "/v2/alerts/a/tags?identifierType=alias", {"tags": ["database"]}, TEAM_KEY)
+    expected = {message: rule for message, (_, rule) in alerts.items()}
+    assert await rules_taken(client, organisation) == expected | {"by key": "Payments: tag"}
+
+
+async def test_pagerduty_events_take_the_rules_of_their_routing_key_or_service(client):
+    expressions = {
+        "text": "event.summary matches part 'disk and (inode)' or event.source matches regex '^db[0-9]+'",
+        "detail": "event.custom_details.tier matches 'gold' and not event.class exists",
+        "unknown": "event.custom_details.count > 3 and (event.group exists or event.class exists)",
+    }
+    rules = [
+        {"label": label, "conditions": [{"expression": text}], "actions": {"route_to": "V1"}}
+        for label, text in expressions.items()
+    ]
+    shop = {"id": "O1", "name": "Shop", "integrations": [{"parameters": {"routing_key": ORCHESTRATION_KEY}}]}
+    api = pagerduty()
+    api.paths |= {
+        "/event_orchestrations": paged("orchestrations", [shop]),
+        "/event_orchestrations/O1": {"orchestration": shop},
+        "/event_orchestrations/O1/router": {"orchestration_path": {"sets": [{"rules": rules}]}},
+    }
+    organisation = await imported(PAGERDUTY, api)
+    assert [len(each.unknown_conditions) for each in organisation.rules if each.name == "Shop: unknown"] == [2]
+
+    from_alertmanager = {"firing": "Labels:\n - alertname = Lag\nAnnotations:\nSource: x\n", "num_firing": "1"}
+    events = {
+        "own key": (ROUTING_KEY, {"component": "cart"}, "checkout (routing key)"),
+        "named": ("n" * 32, {"component": "checkout"}, "checkout"),
+        "The disk and (inode) table": (ORCHESTRATION_KEY, {}, "Shop: text"),
+        "grouped": (
+            ORCHESTRATION_KEY,
+            {"source": "db7.example.com", "custom_details": from_alertmanager},
+            "Shop: text",
+        ),
+        "detailed": (ORCHESTRATION_KEY, {"custom_details": {"tier": "gold"}}, "Shop: detail"),
+        "classified": (ORCHESTRATION_KEY, {"custom_details": {"tier": "gold"}, "class": "load"}, None),
+    }
+    for summary, (key, fields, _) in events.items():
+        payload = {"summary": summary, "source": "web-1", "severity": "critical", **fields}
+        await post(client, "/v2/enqueue", {"routing_key": key, "event_action": "trigger", "payload": payload})
+    assert await rules_taken(client, organisation) == {summary: rule for summary, (*_, rule) in events.items()}
