@@ -1,0 +1,15 @@
+"""Imports an organisation from Grafana OnCall's HTTP API."""
+
+from ..source import Source
+from .reading import TITLE, read
+
+SOURCE = Source(
+    name="grafana-oncall",
+    title=TITLE,
+    regions={},
+    key_advice="In Grafana, open the settings of OnCall, copy the API URL, and create an API token as an admin.",
+    headers=lambda key: {"Authorization": key},
+    read=read,
+)
+
+__all__ = ["SOURCE"]

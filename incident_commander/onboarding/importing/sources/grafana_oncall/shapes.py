@@ -1,0 +1,128 @@
+"""Describes the parts of Grafana OnCall's responses that are read. They follow its `public_api` serializers."""
+
+from typing import Annotated, Generic, TypeVar
+
+from pydantic import AwareDatetime, BaseModel, BeforeValidator, Field, NaiveDatetime
+
+T = TypeVar("T")
+Listed = Annotated[tuple[T, ...], BeforeValidator(lambda value: value or ())]
+"""A list for which the API returns null when it is empty."""
+
+
+class Page(BaseModel, Generic[T]):
+    count: int = 0
+    next: str | None = None
+    results: list[T]
+
+
+class Item(BaseModel):
+    id: str
+
+
+class Named(Item):
+    name: str | None = None
+
+    @property
+    def title(self) -> str:
+        return self.name or self.id
+
+
+class Slack(BaseModel):
+    user_id: str | None = None
+    channel_id: str | None = None
+
+
+class User(Item):
+    username: str
+    email: str | None = None
+    role: str | None = None
+    slack: Slack | None = None
+    teams: Listed[str] = ()
+
+
+class NotificationRule(Item):
+    user_id: str
+    position: int = 0
+    type: str | None = None
+    duration: int | None = None
+
+
+class Schedule(Named):
+    type: str
+    time_zone: str | None = None
+    shifts: Listed[str] = ()
+    ical_url_primary: str | None = None
+    ical_url_overrides: str | None = None
+    enable_web_overrides: bool | None = None
+
+
+class Shift(Named):
+    """A rotation, a single event or an override. `start` is a local time, and `duration` is in seconds."""
+
+    type: str
+    schedule: str | None = None
+    time_zone: str | None = None
+    level: int | None = None
+    start: NaiveDatetime
+    duration: int
+    rotation_start: NaiveDatetime | None = None
+    until: NaiveDatetime | None = None
+    frequency: str | None = None
+    interval: int | None = Field(default=None, ge=0)
+    week_start: str | None = None
+    by_day: Listed[str] = ()
+    by_month: Listed[int] = ()
+    by_monthday: Listed[int] = ()
+    users: Listed[str] = ()
+    rolling_users: Listed[Listed[str]] = ()
+    start_rotation_from_user_index: int | None = None
+
+
+class Swap(Item):
+    schedule: str
+    status: str
+    created_at: AwareDatetime
+    swap_start: AwareDatetime
+    swap_end: AwareDatetime
+    beneficiary: str
+    benefactor: str | None = None
+
+
+class FinalShift(BaseModel):
+    user_pk: str
+    user_username: str | None = None
+    shift_start: AwareDatetime
+    shift_end: AwareDatetime
+
+
+class Policy(Item):
+    """A step of an escalation chain."""
+
+    escalation_chain_id: str
+    position: int = 0
+    type: str | None = None
+    duration: int | None = None
+    important: bool | None = None
+    persons_to_notify: Listed[str] = ()
+    persons_to_notify_next_each_time: Listed[str] = ()
+    notify_on_call_from_schedule: str | None = None
+    team_to_notify: str | None = None
+
+
+class Route(Item):
+    integration_id: str
+    escalation_chain_id: str | None = None
+    position: int = 0
+    routing_type: str | None = None
+    routing_regex: str | None = None
+    is_the_last_route: bool = False
+    slack: Slack | None = None
+
+
+class Heartbeat(BaseModel):
+    """An integration's heartbeat. The API returns only its secret URL, which is not read."""
+
+
+class Integration(Named):
+    type: str
+    heartbeat: Heartbeat | None = None
