@@ -1,7 +1,7 @@
 """`incident-commander notify`: sends a test page, and explains who would be paged for an alert."""
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from itertools import groupby
 from typing import Annotated
@@ -13,12 +13,14 @@ from ..domain.alert import Alert
 from ..domain.settings import Settings, read_settings
 from ..domain.texts import wording as text
 from ..ingest import parse_alertmanager
-from ..operating.saved_settings import saved_settings
+from ..operating.saved_settings import existing_database, saved_settings
 from ..paging.decisions.due_pages import DuePage
 from ..paging.decisions.explaining import Period, explain
 from ..paging.decisions.history import Condition
 from ..paging.routes.routing import Routing
-from ..paging.trial import UnknownRecipient, send_test
+from ..paging.routes.unconnected import unconnected_warning
+from ..paging.tested_addresses import record_tests
+from ..paging.trial import Tested, UnknownRecipient, send_test
 from .checks.notifications import stored_state
 from .installed import person
 
@@ -38,18 +40,34 @@ def trial(
     """Send a real page with critical priority, and report whether each channel accepted it. Exits with 1 on failure."""
     settings = read_settings()
     routing = routing_of(settings, saved_settings(settings))
-    people = routing.file.people if routing.file else {}
-    linked = (each for each, found in people.items() if found.account)
-    if routing.file is not None and name.lower() in map(str.lower, (*routing.file.schedules, *linked)):
+    if name.lower() in map(str.lower, _needing_stored_state(routing)):
         asyncio.run(stored_state(settings, routing))
     try:
         results = asyncio.run(send_test(routing, name, person(by), datetime.now(UTC)))
     except UnknownRecipient as error:
         raise typer.BadParameter(str(error), param_hint="PERSON|CHANNEL") from error
+    if any(each.addresses for each in routing.named.values()):
+        asyncio.run(_record(settings, routing, results))
     for each in results:
         typer.echo(f"failed     {each.channel}: {each.failure}" if each.failure else f"delivered  {each.channel}")
     if any(each.failure for each in results):
         raise typer.Exit(1)
+
+
+def _needing_stored_state(routing: Routing) -> list[str]:
+    """Return the names whose channels depend on calendars, overrides, accounts or channel templates."""
+    if routing.file is None:
+        return []
+    linked = (name for name, each in routing.file.people.items() if each.account)
+    return [*routing.file.schedules, *linked, *(name for name, each in routing.named.items() if each.addresses)]
+
+
+async def _record(settings: Settings, routing: Routing, results: Sequence[Tested]) -> None:
+    """Store the results for addresses, so that the On call page shows them."""
+    async with existing_database(settings) as database:
+        if database is not None:
+            async with database.write() as unit:
+                await record_tests(database, unit, routing.directory, results)
 
 
 @app.command("explain")
@@ -65,7 +83,8 @@ def explain_command(
     alert = _alert(labels, settings, began_at)
     condition, periods = explain(alert, routing, asyncio.run(stored_state(settings, routing)).silences, began_at)
     typer.echo(_read_as(condition, began_at))
-    for warning in routing.file.warnings if routing.file else ():
+    warnings = (*routing.file.warnings, unconnected_warning(routing.directory)) if routing.file else ()
+    for warning in filter(None, warnings):
         typer.echo(f"Warning: {warning}")
     if condition.severity == "low":
         typer.echo("Nobody is notified, because its severity is low.")

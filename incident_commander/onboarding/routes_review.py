@@ -14,6 +14,7 @@ from ..paging.routes.preview import Escalation, escalation_for, escalations, lat
 from ..paging.routes.reloading import changes_between
 from ..paging.routes.routing import Routing
 from ..paging.routes.routing_file import RoutingError, RoutingFile
+from ..paging.routes.unconnected import some_people, unconnected_warning
 from ..store import Database
 
 MAX_LISTED = 200
@@ -111,7 +112,11 @@ def _mistakes(draft: Routing, now: datetime) -> Iterator[str]:
         is_known = draft.on_call.is_known(name)
         problems = draft.on_call.problems(name, now) if is_known else ("Its shifts are read after you save.",)
         yield from (f"Schedule {name}: {each}" for each in problems)
-    yield from (f"{name} has no channel and is skipped." for name in draft.file.people if not draft.channels_of(name))
+    yield from filter(None, [unconnected_warning(draft.directory)])
+    names = [name for name, each in draft.named.items() if not each.is_reachable and not each.unconnected]
+    if names:
+        problem = "has no channel and is skipped" if len(names) == 1 else "have no channel and are skipped"
+        yield f"{some_people(names)} {problem}."
 
 
 def _shortened(sentences: Sequence[str]) -> tuple[str, ...]:

@@ -9,6 +9,7 @@ from ..domain.texts import wording as text
 from ..domain.texts.messages import as_sentence
 from .reachability import has_fallback, lost_routes
 from .routes.routing import RouteCriteria, Routing
+from .routes.unconnected import unconnected_warning
 
 NAME = "notifications"
 _MOST_EXPLAINED = 2
@@ -28,7 +29,10 @@ def notification_rows(
     """
     if not routing.channels:
         detail = "No channel is connected, so nobody is notified."
-        return (HealthRow(name=NAME, state="off", detail=detail, link=f"{SETUP_PATH}#notifications"),)
+        return (
+            HealthRow(name=NAME, state="off", detail=detail, link=f"{SETUP_PATH}#notifications"),
+            *_unconnected(routing),
+        )
     since, now = oldest_page_at(waiting.values(), undecided_since), datetime.now(UTC)
     age = now - since if since else timedelta()
     problems = [each for each in (stalled, *_failing(tuple(waiting.values()))) if each]
@@ -43,7 +47,7 @@ def notification_rows(
     rows = [row] if routing.file is None or routing.on_call is None else [row, _on_call(routing)]
     if routing.file is not None and routing.file.warnings:
         rows.append(HealthRow(name="route patterns", state="degraded", detail=" ".join(routing.file.warnings)))
-    return tuple(rows)
+    return (*rows, *_unconnected(routing))
 
 
 def delivery_problem(
@@ -68,6 +72,11 @@ def oldest_page_at(waiting: Iterable[Notification], undecided_since: datetime | 
     """
     times = [each.created_at for each in waiting if each.urgent and not each.acknowledging]
     return min((at for at in (*times, undecided_since) if at), default=None)
+
+
+def _unconnected(routing: Routing) -> list[HealthRow]:
+    detail = unconnected_warning(routing.directory)
+    return [HealthRow(name="phone and email", state="degraded", detail=detail, link=ON_CALL_PATH)] if detail else []
 
 
 def _failing_channels(waiting: Iterable[Notification]) -> set[str]:

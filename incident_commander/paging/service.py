@@ -20,6 +20,7 @@ from .on_call.roster import REFRESH_SECONDS
 from .routes.reloading import Reloader, difference_from_leader
 from .routes.routing import RouteCriteria, Routing, first_channels
 from .routes.routing_file import Route
+from .tested_addresses import record_tests
 from .trial import SUBJECT, Tested, send_test
 
 RESTART_SECONDS = 5.0
@@ -152,6 +153,7 @@ class Notifications:
         async with self._database.write(urgent=True) as unit:
             failures = tuple(f"{each.channel}: {each.failure}" for each in results if each.failure)
             publish(unit, sent.updated({"taken": taken}), now, failures)
+            await record_tests(self._database, unit, self.routing.directory, results)
         return results
 
     async def notice(self, subject: str, body: str, severity: Severity) -> None:

@@ -10,7 +10,8 @@ from weakref import WeakKeyDictionary
 from ..domain.base import Value
 from ..domain.texts.toml_text import nearest
 from .channels import Channel, Message
-from .routes.routing import Routing
+from .routes.routing import Recipient, Routing
+from .routes.unconnected import NOT_CONNECTED
 
 T = TypeVar("T")
 SUBJECT = "TEST: This is a test page"
@@ -46,16 +47,18 @@ class Tested(Value):
 async def send_test(routing: Routing, name: str, by: str, now: datetime) -> tuple[Tested, ...]:
     """Send a critical-priority test notification to every channel of a person, a shared channel or a schedule.
 
+    An address whose service is not connected is reported as a failure.
+
     Raises:
         UnknownRecipient: The name is not in the routes file, or nobody is on call for that schedule.
         TooManyTests: One of the channels has had too many test pages.
     """
-    names = _channels(routing, name, now)
+    names, skipped = _channels(routing, name, now)
     count_test(_tested_at, [routing.channels[each] for each in names], name, now)
     body = f"{by} sent this page to test that Incident Commander can reach {name}. You do not need to do anything."
     message = Message(SUBJECT, body, "critical")
     failures = await asyncio.gather(*(routing.channels[each].send(message) for each in names))
-    return tuple(Tested(channel=each, failure=failure) for each, failure in zip(names, failures, strict=True))
+    return (*(Tested(channel=each, failure=failure) for each, failure in zip(names, failures, strict=True)), *skipped)
 
 
 def count_test(tested_at: MutableMapping[T, list[datetime]], channels: Iterable[T], name: str, now: datetime) -> None:
@@ -66,7 +69,8 @@ def count_test(tested_at: MutableMapping[T, list[datetime]], channels: Iterable[
     tested_at.update({each: [*times, now] for each, times in recent.items()})
 
 
-def _channels(routing: Routing, name: str, now: datetime) -> list[str]:
+def _channels(routing: Routing, name: str, now: datetime) -> tuple[list[str], list[Tested]]:
+    """Return the channels to test, and a failure for each address that is skipped."""
     known = [*routing.named, *(routing.file.schedules if routing.file else ()), *routing.always]
     if not known:
         raise UnknownRecipient(
@@ -76,9 +80,15 @@ def _channels(routing: Routing, name: str, now: datetime) -> list[str]:
     if found is None:
         raise UnknownRecipient(f"there is no person, channel or schedule {name[:80]!r}{nearest(name[:80], known)}")
     if found in routing.always:
-        return [found]
-    if not (recipients := routing.recipients_of(found, now)):
+        return [found], []
+    named = (routing.named[each] for each in routing.names_of(found, now))
+    if not (recipients := [each for each in named if each.is_reachable or each.unconnected]):
         if found in routing.named:
             raise UnknownRecipient(f"{found} has no channel; add one on the On call page")
         raise UnknownRecipient(f"nobody is currently on call for the schedule {found!r}")
-    return [channel for each in recipients for channel in each.channels]
+    return [channel for each in recipients for channel in each.channels], _skipped(recipients)
+
+
+def _skipped(recipients: Iterable[Recipient]) -> list[Tested]:
+    addresses = (each for recipient in recipients for each in recipient.addresses if not each.is_connected)
+    return [Tested(channel=each.channel, failure=NOT_CONNECTED[each.address.method]) for each in addresses]

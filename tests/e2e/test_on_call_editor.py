@@ -7,6 +7,7 @@ from tests.api.acting import TOKEN
 from tests.e2e.conftest import Server, Viewer
 from tests.e2e.operators import press, sign_in
 from tests.e2e.test_pages import alert_body
+from tests.paging.mail_server import mail_server
 from tests.paging.on_call.rotations import with_two_rotations
 from tests.running import wait_until
 from tests.telemetry.json_server import Reply, json_server
@@ -53,7 +54,7 @@ def test_a_new_admin_creates_a_rotation_with_a_backup_and_is_paged_within_20_cli
     type_into(page.locator("#operator"), {"Name": "Ada", "Operator token": TOKEN})
     press(page, "Sign in")
     for row, name in enumerate(("ana", "ben", "cleo"), 1):
-        type_into(setup, {f"Person {row}": name, f"Channel URL {row}": f"{url}/s3cret-{name}"})
+        type_into(setup, {f"Person {row}": name, f"Channel URL {row} (optional)": f"{url}/s3cret-{name}"})
     type_into(setup, {"Backup (default: next person in the rotation)": "dev"})
     type_into(setup, {"Backup's URL (if not listed above)": f"{url}/dev"})
     assert axe(page) == []
@@ -73,6 +74,41 @@ def test_a_new_admin_creates_a_rotation_with_a_backup_and_is_paged_within_20_cli
 
 
 @pytest.mark.full
+def test_an_admin_connects_a_mail_server_confirms_an_address_and_disconnects(own, axe):
+    server, viewer, _ = own
+    page = viewer.open("/ops/on-call?tab=people", width=390)
+    sign_in(page)
+    person = {"Person 1": "ana", "Phone number 1": "+1 (415) 555-0123", "Email address 1": "ana@example.com"}
+    type_into(page.locator("#first-setup"), person)
+    expect(press(page, "Preview").locator(".review")).to_contain_text("Twilio is not connected")
+    page.get_by_label("Save it anyway").check()
+    press(page, "Save")
+    expect(page.locator("#unconnected")).to_contain_text("ana cannot be paged at all")
+
+    with mail_server("pager", "s3cret %41&ü") as smtp:
+        page.locator("#unconnected").get_by_role("button", name="Connect a mail server").click()
+        dialog = page.locator("dialog[open]")
+        login = {"User": "pager", "Password": "s3cret %41&ü", "Sender": "pager@example.com"}
+        type_into(dialog, {"Host": "127.0.0.1", "Port (optional)": smtp.port, **login})
+        dialog.get_by_label("Encryption").select_option("None")
+        assert axe(page) == []
+        press(page, "Save")
+        expect(dialog).to_have_count(0)
+        press(page, "Send a test page")
+        expect(page.locator(".addresses li").first).to_have_text("Email ana@example.com Accepted a test page")
+        assert smtp.recipients == ["ana@example.com"]
+    expect(page.locator("[data-dialog=connect-mail] [name=password]")).to_have_value("")
+    assert (axe(page), page.evaluate("document.documentElement.scrollWidth")) == ([], 390)
+    assert "ana@example.com" not in server.get("/api/on-call").text + server.get("/health").text
+
+    expect(press(page, "Disconnect")).to_contain_text("ana would have no channel left")
+    dialog.get_by_label("Disconnect it anyway").check()
+    press(page, "Disconnect")
+    expect(page.locator("[data-provider=mail]")).to_contain_text("Not connected")
+    assert ("s3cret" in page.content(), viewer.errors) == (False, [])
+
+
+@pytest.mark.full
 def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
     server, viewer, pager = own
     url = pager.url.replace("http", "json")
@@ -84,9 +120,9 @@ def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
     )
     save(page)
 
-    type_into(press(page, "Add a person"), {"Name": "ben", "Channel URL": "nosuch://s3cret"})
+    type_into(press(page, "Add a person"), {"Name": "ben", "Channel URL (optional)": "nosuch://s3cret"})
     expect(press(page, "Preview")).to_contain_text("not a supported notification URL")
-    type_into(dialog, {"Channel URL": f"{url}/s3cret-ben"})
+    type_into(dialog, {"Channel URL (optional)": f"{url}/s3cret-ben"})
     assert axe(page) == []
     save(page)
     expect(page.locator("[data-recipient=ben]")).to_contain_text("account: ben")

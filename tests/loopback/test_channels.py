@@ -5,6 +5,8 @@ import pytest
 
 from incident_commander.paging.channels import Channel, Message
 from incident_commander.paging.channels.answers import Refusal
+from incident_commander.paging.personal.providers import MailServer
+from incident_commander.paging.personal.templates import Template
 
 from .. import http_client
 from ..paging.test_delivery import acknowledgeable, with_ana
@@ -14,6 +16,7 @@ pytestmark = [pytest.mark.full, pytest.mark.filterwarnings("ignore:'imghdr' is d
 
 PROGRAMS = REPOSITORY / ".data/servers/channels/bin"
 FOOTER = "Acknowledge: https://ic.example/api/ack/inc-1/a_b-c"
+ODD_PASSWORD = "%41+&=/?#@{email}ü"
 PAGE = Message("CRITICAL: 障害", "It fails.", "critical", footer=FOOTER)
 
 
@@ -40,7 +43,9 @@ def mailpit(tmp_path):
         "--smtp-auth-allow-insecure", "--smtp-allowed-recipients=@example.com$", "--smtp-disable-rdns",
         "--disable-version-check",
     ]  # fmt: skip
-    with ProcessGroup(command, log=tmp_path / "mailpit.log", env={"MP_SMTP_AUTH": "pager:s3cret"}) as server:
+    with ProcessGroup(
+        command, log=tmp_path / "mailpit.log", env={"MP_SMTP_AUTH": f"pager:s3cret night@example.com:{ODD_PASSWORD}"}
+    ) as server:
         server.wait_until(lambda: http_client.get(f"http://{api}/readyz").is_success, 60, "Mailpit")
         yield smtp, f"http://{api}/api/v1"
 
@@ -106,3 +111,12 @@ async def test_a_mail_that_the_server_rejects_is_not_delivered(mailpit, wrong, c
     smtp, api = mailpit
     failure = await Channel(mail_url(smtp, **wrong)).send(PAGE)
     assert (failure, isinstance(failure, Refusal), mails(api)) == (f"the mail server answered {code}", False, [])
+
+
+async def test_the_form_for_a_mail_server_works_with_special_characters_in_the_password(mailpit):
+    smtp, api = mailpit
+    server = MailServer(*smtp.split(":"), "insecure", "night@example.com", ODD_PASSWORD, "On call <pager@example.com>")
+    channel = Template("Email", server.urls()["email"]).channel("ana+pages@example.com")
+    assert ((await channel.probe()).proved, await channel.send(PAGE)) == (True, "")
+    (mail,) = mails(api)
+    assert (mail["From"]["Name"], mail["To"][0]["Address"]) == ("On call", "ana+pages@example.com")

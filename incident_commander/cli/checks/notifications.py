@@ -62,7 +62,16 @@ def notifications(
         others.append(HealthRow(name="service names", state="degraded", detail=" ".join(renamed)))
     if not test or not routing.channels:
         return (first, *others)
-    return (*asyncio.run(_tested(first, routing.channels, deliver=test == "deliver")), *others)
+    channels = routing.channels if test == "deliver" else _to_probe(routing)
+    return (*asyncio.run(_tested(first, channels, deliver=test == "deliver")), *others)
+
+
+def _to_probe(routing: Routing) -> dict[str, Channel]:
+    """Return all channels, but only one address for each method, because they share one server and one login."""
+    addresses = [each for one in routing.named.values() for each in one.addresses if not each.is_personal]
+    chosen = {each.address.method: each.channel for each in reversed(addresses)}
+    left_out = {each.channel for each in addresses}.difference(chosen.values())
+    return {name: channel for name, channel in routing.channels.items() if name not in left_out}
 
 
 async def _tested(known: HealthRow, channels: Mapping[str, Channel], *, deliver: bool) -> tuple[HealthRow, ...]:

@@ -19,6 +19,8 @@ import requests
 from urllib3.exceptions import InvalidHeader
 from urllib3.util import Retry
 
+from .smtp_login import Smtp
+
 _ABOUT_THE_MESSAGE = frozenset({400, 413, 414, 422, 431})
 _REMEDIES = {
     (301,): "update the address in its URL, or use the HTTPS form of its scheme, such as jsons",
@@ -127,7 +129,7 @@ def _http_failure(response: requests.Response) -> str:
     return limit
 
 
-class _Smtp(smtplib.SMTP):
+class _Smtp(Smtp):
     def connect(self, *arguments: Any, **options: Any) -> tuple[int, bytes]:
         try:
             return super().connect(*arguments, **options)

@@ -10,6 +10,8 @@ from urllib.request import getproxies, proxy_bypass
 from apprise import NotifyBase
 from apprise.plugins.email import NotifyEmail
 
+from .smtp_login import Smtp, SmtpOverTls
+
 CONNECT_SECONDS = 5
 _OWN_SERVERS = frozenset({"json", "xml", "form", "mmost", "gotify", "rocket", "apprise", "ntfy"})
 """The services whose URL contains a real host name. Most other services put a token in the host position."""
@@ -45,7 +47,7 @@ def _log_in(mail: NotifyEmail) -> Probed:
     context = ssl.create_default_context()
     if not mail.verify_certificate:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    connect = partial(smtplib.SMTP_SSL, context=context) if mail.secure_mode == "ssl" else smtplib.SMTP
+    connect = partial(SmtpOverTls, context=context) if mail.secure_mode == "ssl" else Smtp
     try:
         with connect(mail.smtp_host, mail.port or 0, timeout=CONNECT_SECONDS) as session:
             if mail.secure_mode == "starttls":

@@ -1,12 +1,15 @@
 """Warns an admin of the personal channels that a new invitation or a revocation takes away."""
 
+from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Literal
 
 from ...domain.texts.wording import listed
 from ...store import Database
-from ..routes.routing_file import RoutingFile
+from ..channels.addresses import Method, address_in
+from ..routes.routing_file import Person, RoutingFile
 from .stored import Address, Device, Stored
+from .templates import senders_of
 
 AccountChange = Literal["invite", "revoke"]
 
@@ -29,10 +32,11 @@ async def channel_loss(database: Database, routes: RoutingFile | None, name: str
         account = await unit.accounts.get(name.strip())
         if account is None:
             return ChannelLoss()
-        entries = await Stored(database, unit).entries(account.name)
+        stored = Stored(database, unit)
+        entries, connected = await stored.entries(account.name), senders_of((await stored.templates()).values())
     devices = [each.name for each in entries if isinstance(each, Device)]
     has_address = any(isinstance(each, Address) for each in entries)
-    dependants = _without_other_channel(routes, account.name)
+    dependants = _without_other_channel(routes, account.name, connected)
     if change == "invite" and devices:
         return _after_invitation(account.name, devices, "" if has_address else dependants)
     if change == "revoke" and (devices or has_address) and dependants:
@@ -40,12 +44,15 @@ async def channel_loss(database: Database, routes: RoutingFile | None, name: str
     return ChannelLoss()
 
 
-def _without_other_channel(routes: RoutingFile | None, account: str) -> str:
+def _without_other_channel(routes: RoutingFile | None, account: str, connected: Collection[Method]) -> str:
     """Return the names of the people in the routes who are paged only on the account's personal channels."""
     people = routes.people if routes else {}
-    return listed(
-        [name for name, each in people.items() if each.account.lower() == account.lower() and not each.notify]
-    )
+    linked = {name: each for name, each in people.items() if each.account.lower() == account.lower()}
+    return listed([name for name, each in linked.items() if not _has_working_channel(each, connected)])
+
+
+def _has_working_channel(person: Person, connected: Collection[Method]) -> bool:
+    return any(address is None or address.method in connected for address in map(address_in, person.destinations))
 
 
 def _after_invitation(account: str, devices: list[str], unreachable: str) -> ChannelLoss:

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncIterator, Collection, Iterable, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import replace
 from datetime import datetime
@@ -17,13 +17,16 @@ from ...domain.settings import Settings
 from ...store import Database, Unit
 from ...store.accounts import Account as StoredAccount
 from ..channels import BadChannel, Channel, Message
+from ..channels.addresses import ContactAddress
 from ..channels.web_push import PushChannel, PushKey, PushSender, Subscription
 from ..routes.directory import Account
 from ..routes.routing import Routing
+from ..routes.unconnected import some_people
 from ..service import Notifications
+from ..tested_addresses import record_test
 from ..trial import SUBJECT, count_test
 from .stored import Address, Device, Entry, ExpiredDevice, Stored
-from .templates import Template
+from .templates import Template, senders_of
 
 MOST_CHANNELS = 10
 """The limit on the personal channels of one account."""
@@ -62,7 +65,8 @@ class PersonalChannels:
         """Apply the changes that any worker has stored. Every worker calls this regularly."""
         async with self._loading:
             accounts = await self._read()
-            await self._routing.replace_accounts([self._for_paging(each) for each in accounts])
+            senders = senders_of(self.templates.values())
+            await self._routing.replace_accounts([self._for_paging(each) for each in accounts], senders)
 
     async def _read(self) -> Sequence[StoredAccount]:
         """Read the channels and templates if they have changed, and return the accounts."""
@@ -82,7 +86,14 @@ class PersonalChannels:
             has_joined=bool(account.password_hash or account.subject),
             channel_state=(entries, self.templates) if entries else None,
             make_channels=partial(self._channels, account.name),
+            addresses=dict(filter(None, map(self._address, entries))),
         )
+
+    def _address(self, entry: Entry) -> tuple[str, ContactAddress] | None:
+        """Return the channel's name and the address, if an entry is a phone number or an email address."""
+        if not isinstance(entry, Address) or (template := self.templates.get(entry.name)) is None:
+            return None
+        return (template.channel_name, ContactAddress(template.method, entry.recipient)) if template.method else None
 
     def entries(self, account: str) -> tuple[Device | Address, ...]:
         """Return an account's working devices and its addresses."""
@@ -181,35 +192,54 @@ class PersonalChannels:
         failure = await self._channel(account, entry).send(Message(SUBJECT, body, "critical"))
         async with self._database.write() as unit:
             await record(unit, account, account, f"{_kind(entry)} tested", f"{entry.name}: {failure or 'accepted'}")
+            if tested := self._address(entry):
+                await record_test(self._database, unit, tested[1], accepted=not failure)
         return failure
 
     async def put_template(self, name: str, url: str, by: str) -> None:
         """Add a channel template, or replace the URL of the one with this name."""
-        template = Template(_name(name), url.strip())
-        template.check()
+        await self.put_templates([Template(_name(name), url.strip())], by)
+
+    async def put_templates(self, added: Sequence[Template], by: str) -> None:
+        """Add or replace several channel templates in one transaction."""
+        for template in added:
+            template.check()
         async with self._change() as (unit, stored):
             templates = await stored.templates()
-            if (old := templates.get(template.name)) and old.asks_for != template.asks_for:
-                raise BadChannel(f"{old.name} has a different placeholder; keep it, or choose another name")
-            await stored.put_templates(templates | {template.name: template})
-            await record(unit, by, template.name, f"channel template {'changed' if old else 'added'}")
+            for template in added:
+                if (old := templates.get(template.name)) and old.asks_for != template.asks_for:
+                    raise BadChannel(f"{old.name} has a different placeholder; keep it, or choose another name")
+                await record(unit, by, template.name, f"channel template {'changed' if old else 'added'}")
+            await stored.put_templates(templates | {each.name: each for each in added})
 
     async def remove_template(self, name: str, by: str, *, confirmed: bool = False) -> None:
-        """Remove a channel template and everybody's addresses on it.
+        """Remove one channel template, as `remove_templates` does."""
+        await self.remove_templates([name], by, confirmed=confirmed)
+
+    async def remove_templates(self, names: Collection[str], by: str, *, confirmed: bool = False) -> None:
+        """Remove channel templates, and the addresses that people have added to their accounts on them.
 
         Raises:
-            LastChannel: It is somebody's last personal channel, and `confirmed` is false.
+            LastChannel: Somebody would lose their last channel or their last personal one, and `confirmed` is false.
         """
+        lost = [] if confirmed else await self.left_without_channel(names)
         async with self._change() as (unit, stored):
-            templates = await stored.templates()
-            del templates[_template(templates, name).name]
-            for account, entries in (await stored.all_entries()).items():
-                for entry in (each for each in entries if isinstance(each, Address) and each.name == name):
-                    if _working(entries) == (entry,) and not confirmed:
-                        raise LastChannel(f"{name} is the last personal channel of {account}; confirm to remove it")
-                    await _remove(unit, stored, account, entry, by, "removed")
-            await stored.put_templates(templates)
-            await record(unit, by, name, "channel template removed")
+            for name in names:
+                await _remove_template(unit, stored, name, by, confirmed=confirmed)
+            if lost:
+                raise LastChannel(f"{some_people(lost)} would have no channel left; confirm to remove the template")
+
+    async def left_without_channel(self, removed: Collection[str]) -> list[str]:
+        """Return the people and shared channels that could no longer be paged without these templates."""
+        await self.load()
+        served = senders_of(each for name, each in self.templates.items() if name not in removed)
+        personal = [each.channel_name for name, each in self.templates.items() if name in removed]
+        names = []
+        for name, recipient in (self._routing.directory.named | self._routing.directory.unlisted).items():
+            lost = {each.channel for each in recipient.addresses if each.address.method not in served}
+            if recipient.is_reachable and lost.union(f"{name}: {each}" for each in personal) >= set(recipient.channels):
+                names.append(name)
+        return names
 
     @asynccontextmanager
     async def _change(self) -> AsyncIterator[tuple[Unit, Stored]]:
@@ -251,6 +281,18 @@ async def _remove(unit: Unit, stored: Stored, account: str, entry: Entry, by: st
     await stored.put_entries(account, tuple(each for each in await stored.entries(account) if each.id != entry.id))
     owner = await unit.accounts.get(account)  # `account` may differ from the owner's name in letter case
     await record(unit, by, owner.name if owner else account, f"{_kind(entry)} {how}", entry.name)
+
+
+async def _remove_template(unit: Unit, stored: Stored, name: str, by: str, *, confirmed: bool) -> None:
+    templates = await stored.templates()
+    del templates[_template(templates, name).name]
+    for account, entries in (await stored.all_entries()).items():
+        for entry in (each for each in entries if isinstance(each, Address) and each.name == name):
+            if _working(entries) == (entry,) and not confirmed:
+                raise LastChannel(f"{name} is the last personal channel of {account}; confirm to remove it")
+            await _remove(unit, stored, account, entry, by, "removed")
+    await stored.put_templates(templates)
+    await record(unit, by, name, "channel template removed")
 
 
 def _kind(entry: Entry) -> str:

@@ -1,16 +1,20 @@
 """Lists everybody who can be notified, with their channels and the rights of their accounts."""
 
+import logging
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
+from itertools import islice
 from types import MappingProxyType
 from typing import Protocol
 
 from ...access.rights import Rights
 from ..channels.addresses import ContactAddress, Method, address_in
-from ..channels.channel import Channel, channels_of
+from ..channels.channel import BadChannel, Channel, channels_of
 from .routing_file import RoutingFile
+
+log = logging.getLogger(__name__)
 
 
 class Sender(Protocol):
@@ -39,6 +43,21 @@ class Contact:
 
 
 @dataclass(frozen=True, slots=True)
+class PagedAddress:
+    """A phone number or an email address of a recipient.
+
+    Attributes:
+        channel: The name of its channel. The channel exists only if the address's service is connected.
+        is_personal: Whether the person added it to their own account.
+    """
+
+    address: ContactAddress
+    channel: str
+    is_connected: bool = True
+    is_personal: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class Recipient:
     """A person or a shared channel that can be notified.
 
@@ -46,13 +65,17 @@ class Recipient:
 
     Attributes:
         contacts: The contacts that have a working channel. If there is none, it holds one contact without channels.
-        unconnected: The methods of the addresses that are skipped, because no service is connected for them.
     """
 
     name: str
     contacts: tuple[Contact, ...]
     is_person: bool
-    unconnected: frozenset[Method] = frozenset()
+    addresses: tuple[PagedAddress, ...] = field(default=(), compare=False)
+
+    @property
+    def unconnected(self) -> frozenset[Method]:
+        """The methods of the addresses that are skipped, because no service is connected for them."""
+        return frozenset(each.address.method for each in self.addresses if not each.is_connected)
 
     @property
     def is_reachable(self) -> bool:
@@ -73,6 +96,7 @@ class Account:
         has_joined: Whether the person has accepted their invitation, and so can sign in.
         channel_state: A value that changes whenever the account's own channels change.
         make_channels: Creates new objects for those channels.
+        addresses: The phone numbers and email addresses among them, by the name of their channel.
     """
 
     name: str
@@ -80,6 +104,7 @@ class Account:
     has_joined: bool = True
     channel_state: object = None
     make_channels: Callable[[], Sequence[Channel]] = field(default=tuple, compare=False)
+    addresses: Mapping[str, ContactAddress] = field(default_factory=dict, compare=False)
 
 
 _NO_ACCOUNT = Account("", Rights())
@@ -132,7 +157,7 @@ class Directory:
         earlier: Iterable["Directory"] = (),
         senders: Senders = NO_SENDERS,
     ) -> None:
-        self.senders = senders
+        self._senders = senders
         self._accounts = {each.name.casefold(): each for each in accounts}
         self._people = file.people if file else {}
         self._entries: dict[str, _Entry] = {}
@@ -188,7 +213,7 @@ class Directory:
 
     def _senders_for(self, destinations: Sequence[str]) -> Senders:
         """Return no senders for a recipient who has only URLs, so that their channels outlast a change of senders."""
-        return NO_SENDERS if all("://" in each for each in destinations) else self.senders
+        return NO_SENDERS if all("://" in each for each in destinations) else self._senders
 
     def _add_unlisted(self, known: Sequence[Mapping[str, _Entry]]) -> dict[str, Recipient]:
         return {
@@ -199,7 +224,7 @@ class Directory:
 
     def _add(self, name: str, source: _Source, account: Account, known: Sequence[Mapping[str, _Entry]]) -> Recipient:
         unchanged = (entries[name] for entries in known if name in entries and entries[name].source == source)
-        self._entries[name] = next(unchanged, None) or _create(name, source, account.make_channels())
+        self._entries[name] = next(unchanged, None) or _create(name, source, account)
         return self._entries[name].recipient
 
 
@@ -208,43 +233,57 @@ def first_channels(recipients: Iterable[Recipient]) -> tuple[str, ...]:
     return tuple(channel for each in recipients for channel in each.contacts[0].channels)
 
 
-def _create(name: str, source: _Source, personal: Sequence[Channel]) -> _Entry:
-    """Create a recipient and its channels. The `personal` channels join its first contact.
+def _create(name: str, source: _Source, account: Account) -> _Entry:
+    """Create a recipient and its channels. The account's own channels join its first contact.
 
     A contact without a working channel is left out, and the next one takes its place and its delay.
     """
-    addresses = {each: address for written, _ in source.contacts for each in written if (address := address_in(each))}
-    urls = [each for written, _ in source.contacts for each in written if each not in addresses]
-    of_urls = iter(channels_of(urls, f"correct {name!r} in IC_NOTIFY_FILE"))
-    of_addresses = _address_channels(source, addresses)
+    made, addresses = _channels(name, source)
     contacts: list[Contact] = []
     channels: list[Channel] = []
     skipped_delay: timedelta | None = None
     for number, (written, own_delay) in enumerate(source.contacts):
-        made = (next(of_addresses if each in addresses else of_urls) for each in written)
-        own = [*filter(None, made), *(() if number else personal)]
+        own = [*filter(None, islice(made, len(written))), *(() if number else account.make_channels())]
         delay = own_delay if skipped_delay is None else skipped_delay
         skipped_delay = None if own else delay
         if own:
             _assign(own, name, is_person=source.is_person, is_later_contact=bool(contacts))
             channels += own
             contacts.append(Contact(tuple(channel.name for channel in own), delay))
-    unconnected = frozenset(each.method for each in addresses.values() if each.method not in source.senders)
-    return _Entry(source, Recipient(name, tuple(contacts) or (Contact(()),), source.is_person, unconnected), channels)
+    personal = (PagedAddress(each, f"{name}: {own}", is_personal=True) for own, each in account.addresses.items())
+    recipient = Recipient(name, tuple(contacts) or (Contact(()),), source.is_person, (*personal, *addresses))
+    return _Entry(source, recipient, channels)
 
 
-def _address_channels(source: _Source, addresses: Mapping[str, ContactAddress]) -> Iterator[Channel | None]:
-    """Yield a channel with a unique name for each address in order, or None if its service is not connected."""
+def _channels(name: str, source: _Source) -> tuple[Iterator[Channel | None], list[PagedAddress]]:
+    """Return the channel of each URL and address in order, and the addresses. An unconnected address has None."""
+    entries = [(each, address_in(each)) for written, _ in source.contacts for each in written]
+    urls = [each for each, address in entries if address is None]
+    of_urls = iter(channels_of(urls, f"correct {name!r} in IC_NOTIFY_FILE"))
+    channels: list[Channel | None] = []
+    addresses: list[PagedAddress] = []
     counts = Counter[Method]()
-    for address in (addresses[each] for written, _ in source.contacts for each in written if each in addresses):
-        if (sender := source.senders.get(address.method)) is None:
-            yield None
+    for _, address in entries:
+        if address is None:
+            channels.append(next(of_urls))
             continue
-        channel = sender.channel(address.recipient)
         counts[address.method] += 1
-        number = counts[address.method]
-        channel.name = METHOD_NAMES[address.method] + (f" ({number})" if number > 1 else "")
-        yield channel
+        own_name = METHOD_NAMES[address.method] + (f" ({number})" if (number := counts[address.method]) > 1 else "")
+        channels.append(channel := _address_channel(address, own_name, source.senders))
+        addresses.append(PagedAddress(address, f"{name}: {own_name}", is_connected=channel is not None))
+    return iter(channels), addresses
+
+
+def _address_channel(address: ContactAddress, name: str, senders: Senders) -> Channel | None:
+    if address.method not in senders:
+        return None
+    try:
+        channel = senders[address.method].channel(address.recipient)
+    except BadChannel as error:  # all other channels must keep working
+        log.error("method=<%s>, reason=<%s> | an address cannot be paged", address.method, error)
+        return None
+    channel.name = name
+    return channel
 
 
 def _assign(channels: Iterable[Channel], name: str, *, is_person: bool, is_later_contact: bool) -> None:

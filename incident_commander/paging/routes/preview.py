@@ -78,7 +78,7 @@ def risks(before: Routing, after: Routing, now: datetime) -> tuple[str, ...]:
         for number, route in _newly(before, after, "critical", lambda routing, route: _is_silent(routing, route, now))
     ]
     for name, person in after.file.people.items():
-        if not person.notify and before.file and name in before.file.people and before.file.people[name].notify:
+        if _has_listed_channel(before, name) and not _has_listed_channel(after, name):
             own = ", apart from any that they added to their own account" if person.account else ""
             found.append(f"{name} would have no channel left{own}.")
     return tuple(found)
@@ -98,6 +98,14 @@ def late_or_muted(before: Routing, after: Routing, now: datetime) -> list[str]:
             for number, route in _newly(before, after, severity, lambda _, route: _first_delay(route))
         )
     return list(dict.fromkeys(found))
+
+
+def _has_listed_channel(routing: Routing, name: str) -> bool:
+    """Return whether the routes list a URL for a person, or an address whose service is connected."""
+    if routing.file is None or name not in routing.file.people:
+        return False
+    skipped = sum(not each.is_connected for each in routing.named[name].addresses)
+    return len(routing.file.people[name].destinations) > skipped
 
 
 def _newly(

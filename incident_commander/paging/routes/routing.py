@@ -11,11 +11,12 @@ from ..channels.channel import Channel
 from ..matching import RouteCriteria as RouteCriteria
 from ..on_call.roster import WEEK, OnCall
 from .choosing import routes_for
-from .directory import Account, Directory
+from .directory import NO_SENDERS, Account, Directory, Senders
 from .directory import Contact as Contact
 from .directory import Recipient as Recipient
 from .directory import first_channels as first_channels
 from .routing_file import Route, RoutingFile
+from .unconnected import MAX_NAMED, some_people
 
 NOBODY = Route(notify=())
 """The route that every alert takes if there is no routes file. It notifies nobody."""
@@ -87,6 +88,7 @@ class Routing:
         self.channels: Mapping[str, Channel] = self._always
         self.directory = Directory()
         self._accounts: tuple[Account, ...] = ()
+        self._senders = NO_SENDERS
         self._prepared = Directory()
         self._revision = 0
         if file is not None:
@@ -133,11 +135,11 @@ class Routing:
         self.always, self.channels = tuple(self._always), self._always | self.directory.channels
         self._revision += 1
 
-    async def replace_accounts(self, accounts: Sequence[Account]) -> None:
-        """Replace the accounts, with their rights and the channels that people have added to them."""
-        if tuple(accounts) == self._accounts:
+    async def replace_accounts(self, accounts: Sequence[Account], senders: Senders = NO_SENDERS) -> None:
+        """Replace the accounts, with their rights and their own channels, and the services that page addresses."""
+        if tuple(accounts) == self._accounts and senders == self._senders:
             return
-        self._accounts = tuple(accounts)
+        self._accounts, self._senders = tuple(accounts), senders
         if self.file is not None:
             await self.prepare(self.file)
         self._use(self.file)
@@ -243,24 +245,28 @@ class Routing:
         return tuple(self.named[each] for each in self.names_of(name, now) if self.named[each].is_reachable)
 
     def unreachable(self, now: datetime) -> tuple[str, ...]:
-        """Return a warning for each person without a channel who is in a route, or is on call within a week."""
-        names = [name for name, each in self.named.items() if not each.is_reachable]
+        """Return a warning for each person without a channel who is in a route, or is on call within a week.
+
+        Many such people share one warning. `unconnected_warning` covers those whose addresses are skipped.
+        """
+        names = [name for name, each in self.named.items() if not each.is_reachable and not each.unconnected]
         if not names or self.file is None:
             return ()
         needed = {name for route in self.file.routes for name in (*route.notify, *route.then)}
         if on_call := self.on_call:
             turns = (turn for name in on_call.schedules for turn in on_call.turns(name, now, now + WEEK))
             needed.update(person for turn in turns for person in turn.people)
-        return tuple(
-            f"{name} has no channel and cannot be paged. Add one for them." for name in names if name in needed
-        )
+        names = [name for name in names if name in needed]
+        if len(names) > MAX_NAMED:
+            return (f"{some_people(names)} have no channel and cannot be paged. Add one for each of them.",)
+        return tuple(f"{name} has no channel and cannot be paged. Add one for them." for name in names)
 
     def names_of(self, name: str, now: datetime) -> Sequence[str]:
         """Return the people on call for a schedule, or else the name itself. They may have no channel."""
         return (name,) if name in self.named else self.on_call.people_of(name, now) if self.on_call else ()
 
     def _directory_of(self, file: RoutingFile | None) -> Directory:
-        return Directory(file, self._accounts, (self.directory, self._prepared))
+        return Directory(file, self._accounts, (self.directory, self._prepared), self._senders)
 
     def _use(self, file: RoutingFile | None) -> None:
         self.directory = self._prepared = self._directory_of(file)

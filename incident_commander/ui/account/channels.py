@@ -104,7 +104,10 @@ def channel_templates() -> rx.Component:
         rows(
             ChannelsState.templates,
             _template,
-            empty("A template lets people add their own number or address on a service, such as SMS or email."),
+            empty(
+                "A template lets people add their own number or address on a service. To use Twilio or a mail "
+                "server, connect it on the On call page."
+            ),
         ),
         form_dialog(
             CONTROL,
@@ -125,7 +128,7 @@ def channel_templates() -> rx.Component:
             "Remove template",
             ChannelsState.remove_template,
             field("Template name", "name", read_only=True),
-            muted("This also removes all numbers and addresses that use this template."),
+            muted("This also removes the numbers and addresses that people added to their accounts for it."),
             checkbox("Remove it even if it is somebody's last channel", name="confirmed"),
         ),
         name="channel-templates",

@@ -56,9 +56,9 @@ def first_setup() -> rx.Component:
     return panel(
         "Set up who is on call",
         rx.el.p(
-            "Nobody is on call yet. Each person needs a ",
+            "Nobody is on call yet. Each person needs a phone number, an email address, or a ",
             help_link("channel URL", "notifications"),
-            " for a service such as ntfy, Pushover, SMS or email. You can add more people later. To notify only a "
+            " for a service such as ntfy or Pushover. You can add more people later. To notify only a "
             "shared channel such as Slack, ",
             rx.el.a("add it in Setup", href=f"{SETUP_PATH}#notifications"),
             ".",

@@ -13,6 +13,7 @@ from .editor import ReportingDialog, confirmation, edit_button, editor_dialog, f
 from .editor_state import UNDO
 from .escalation import escalation_tab
 from .people import people_tab
+from .providers import provider_dialogs, providers_panel, unconnected_warning
 from .reading import TABS, ChangeRow
 from .rows import EVERYBODY
 from .schedules import schedules_tab
@@ -34,14 +35,16 @@ def on_call() -> rx.Component:
                 role="alert",
             ),
         ),
+        unconnected_warning(),
         rx.cond(OnCallState.invitations, _invitations()),
         rx.cond(
             OnCallState.ready,
-            rx.el.div(rx.cond(OnCallState.has_routes, _tabs(), first_setup()), data_ready=""),
+            rx.el.div(rx.cond(OnCallState.has_routes, _tabs(), _empty()), data_ready=""),
             placeholder(8),
         ),
         dialogs(),
         editor_dialog(),
+        provider_dialogs(),
         class_name="console on-call",
     )
     # Until the server has said who is signed in, the viewer has no rights at all.
@@ -49,6 +52,10 @@ def on_call() -> rx.Component:
     # `temporal` drops the event while the server is away, so that none pile up.
     looking = Every.create(seconds=LOOK_SECONDS, on_tick=OnCallState.look.temporal)  # type: ignore[attr-defined]
     return page(shown, looking, current=PATH, status=connection())
+
+
+def _empty() -> rx.Component:
+    return rx.el.div(first_setup(), rx.el.div(providers_panel(), class_name="column"), class_name="main-and-side")
 
 
 def _refused() -> rx.Component:
@@ -97,13 +104,14 @@ def _tabs() -> rx.Component:
         class_name="muted",
     )
     shown = rx.match(OnCallState.tab, ("escalation", escalation_tab()), ("people", people_tab()), schedules_tab())
+    providers = rx.cond(OnCallState.tab == "people", providers_panel())
     changes = rows(OnCallState.changes, _change, empty("Overrides and saved changes are listed here."))
     return rx.el.div(
         rx.cond(OnCallState.has_routes_file, read_only),
         tabs(TABS, OnCallState.tab, f"{PATH}?tab=", "On call"),
         rx.el.div(
             rx.el.div(shown, rx.cond(OnCallState.pages > 1, _pager()), class_name="column"),
-            rx.el.div(panel("Recent changes", changes, name="changes"), class_name="column"),
+            rx.el.div(providers, panel("Recent changes", changes, name="changes"), class_name="column"),
             class_name="main-and-side",
         ),
         class_name="column",

@@ -2,6 +2,7 @@
 
 import reflex as rx
 
+from ...views.on_call.addresses import AddressRow
 from ..components.dialogs import opener
 from ..components.operator import for_operators, hidden, may, outcome
 from ..components.panels import empty, muted, panel, rows
@@ -35,6 +36,10 @@ def people_tab() -> rx.Component:
     )
 
 
+def _address(row: AddressRow) -> rx.Component:
+    return rx.el.li(rx.el.span(row.label), " ", rx.el.span(row.status, data_test_result=row.state))
+
+
 def _recipient(row: RecipientRow, kind: str) -> rx.Component:
     control = f"{TEST}{row.name}"
     send = rx.el.button(
@@ -53,6 +58,7 @@ def _recipient(row: RecipientRow, kind: str) -> rx.Component:
         rx.el.div(
             rx.el.strong(row.name),
             muted(row.services),
+            rx.cond(row.addresses, rx.el.ul(rx.foreach(row.addresses, _address), class_name="addresses")),
             rx.cond(row.problem != "", rx.el.p(row.problem, class_name="problem")),
         ),
         edit_button("Edit", kind, row.name),

@@ -9,17 +9,20 @@ from ...domain.base import Value, utc_now
 from ...domain.texts.reader_zone import local_time
 from ...paging.on_call.outlook import snapshot
 from ...paging.on_call.threads import computed
+from ...paging.replies.urls import incoming_texts_url
 from ...paging.routes.preview import escalations
 from ...paging.routes.reloading import RETURNED
 from ...paging.routes.routing import Routing
 from ...paging.routes.stored import can_undo, stored_revision
+from ...paging.tested_addresses import TestedAddresses, read_tested
 from ...views.local_times import local_text
+from ...views.on_call.addresses import address_rows, provider_rows
 from ...views.on_call.forms.backup import backup_offers
 from ...views.on_call.forms.start import START_FIELDS
 from ...views.on_call.overview import OnCallOverview, overview
 from ...views.operations import Operations
 from .route_rows import route_row
-from .rows import card_of, recipient_row
+from .rows import RecipientRow, card_of, recipient_row
 from .times import in_reader_zone, schedule_zones
 
 TABS = {"schedules": "Schedules", "escalation": "Escalation", "people": "People"}
@@ -56,9 +59,11 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         for each in found.people
         if each.name in people
     }
+    async with database.read() as unit:
+        tested = await read_tested(database, unit)
     zones, now = schedule_zones(routing), utc_now()
     warnings = (*found.unreachable, *found.missing_backups, found.routes_difference, *found.routes_warnings)
-    return await computed(lambda: _lists(found, routing, rights, expired, part), for_viewer=True) | {
+    return await computed(lambda: _lists(found, routing, rights, expired, tested, part), for_viewer=True) | {
         "tab": tab,
         "page": page,
         "pages": pages,
@@ -69,6 +74,8 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         "revision": revision,
         "export_url": f"{server}/api/on-call/routes/export",
         "first_fields": START_FIELDS if may_edit and not found.has_routes else [],
+        "unconnected": found.unconnected,
+        **_providers(operations, rights),
         "routes_problem": found.routes_problem,
         "routes_returned": found.routes_problem == RETURNED,
         "routes_warnings": [in_reader_zone(each, zones, now) for each in warnings if each],
@@ -81,27 +88,45 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
     }
 
 
+def _providers(operations: Operations, rights: Rights) -> dict[str, object]:
+    if not rights.has("administer"):
+        return {"providers": [], "incoming_texts_url": ""}
+    rows = provider_rows(operations.personal_channels.templates, operations.notifications.routing.directory)
+    return {"providers": rows, "incoming_texts_url": incoming_texts_url(operations.setup.settings)}
+
+
 def _with_local_period(detail: str, now: datetime) -> str:
     """Convert the period of an override, but not the reason that a person gave for it."""
     return local_text(detail, now, verbatim=[detail.partition(" UTC: ")[2]])
 
 
 def _lists(
-    found: OnCallOverview, routing: Routing, rights: Rights, expired: Mapping[str, list[str]], part: slice
+    found: OnCallOverview,
+    routing: Routing,
+    rights: Rights,
+    expired: Mapping[str, list[str]],
+    tested: TestedAddresses,
+    part: slice,
 ) -> dict[str, object]:
     file, is_admin = routing.file, rights.has("administer")
     people, offers = (file.people, backup_offers(file)) if file else ({}, {})
     layers = {name: each.layers for name, each in file.schedules.items()} if file else {}
     accounts = {name: each.account for name, each in people.items()} if is_admin else {}
     places = {name: place for place, name in enumerate(people)}
+
+    def with_addresses(row: RecipientRow) -> RecipientRow:
+        recipient = routing.named.get(row.name)
+        return row.updated({"addresses": address_rows(recipient, tested, is_admin=is_admin)}) if recipient else row
+
     return {
         "names": list(people),
         "routes": [route_row(each) for each in escalations(routing, utc_now(), part)] if rights.has("read") else [],
         "schedules": [card_of(each, layers.get(each.name, ()), places, offers) for each in found.schedules],
         "people": [
-            recipient_row(each, accounts.get(each.name, ""), expired.get(each.name, ())) for each in found.people
+            with_addresses(recipient_row(each, accounts.get(each.name, ""), expired.get(each.name, ())))
+            for each in found.people
         ],
-        "channels": [recipient_row(each) for each in found.channels],
+        "channels": [with_addresses(recipient_row(each)) for each in found.channels],
     }
 
 

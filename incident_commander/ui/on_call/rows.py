@@ -12,6 +12,7 @@ from ...domain.texts.reader_zone import local, reader_zone
 from ...paging.on_call.changes import ShiftChange
 from ...paging.schedules.model import Layer
 from ...paging.schedules.wording import people_text, period_text, turns_text
+from ...views.on_call.addresses import AddressRow
 from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview
 from ..operator import sentence
 from .times import in_reader_zone, shift_time
@@ -92,6 +93,7 @@ class RecipientRow(Value):
     services: str
     problem: str
     calendar_url: str
+    addresses: list[AddressRow] = []
 
 
 def card_of(

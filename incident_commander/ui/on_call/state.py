@@ -15,6 +15,7 @@ from ...paging.on_call.overrides import OverrideAsked
 from ...paging.on_call.subscriptions import reset_subscriptions
 from ...paging.routes.preview import escalation_for
 from ...store import DatabaseClosed
+from ...views.on_call.addresses import ProviderRow
 from ...views.on_call.forms.fields import FormField
 from ...views.on_call.overview import service_of
 from ...views.operations import Operations
@@ -57,6 +58,7 @@ class OnCallState(OperatorState):
         first_fields: The fields of the form for a team without routes.
         found: The routes of the alert that the viewer asked about.
         names: The names of all people. The other lists hold only the entries of the current page.
+        providers: Twilio and the mail server. The list is empty unless the viewer is an admin.
         routes_returned: Whether old saved routes apply again, because the routes file was unset.
         override_warnings: The effects of an override's addition or removal that the viewer is asked to confirm.
     """
@@ -87,6 +89,9 @@ class OnCallState(OperatorState):
     channels: list[RecipientRow] = []
     changes: list[ChangeRow] = []
     tests: list[TestRow] = []
+    unconnected: str = ""
+    providers: list[ProviderRow] = []
+    incoming_texts_url: str = ""
     _unconfirmed: list[str] = []
 
     @rx.event()

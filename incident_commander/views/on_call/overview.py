@@ -16,6 +16,7 @@ from ...paging.on_call.roster import WEEK, OnCall
 from ...paging.on_call.subscriptions import SubscriptionKeys, subscription_keys
 from ...paging.on_call.threads import computed
 from ...paging.routes.routing import Routing
+from ...paging.routes.unconnected import unconnected_warning
 from ...paging.schedules.model import Schedule
 from ...paging.schedules.shifts import AHEAD
 from ...paging.service import Notifications
@@ -99,6 +100,7 @@ class OnCallOverview(Value):
         routes_difference: How this worker's routes differ from the leader's. It is empty if they are the same.
         routes_warnings: The patterns in the routes that probably cannot match, with what to write instead.
         unreachable: A warning for each person who has no channel, but is in a route or is on call within a week.
+        unconnected: A warning about the phone numbers and email addresses whose service is not connected.
         changes: The changes to the overrides and to the saved routes, newest first.
         missing_backups: A warning for each listed schedule whose backup is on call too, or is away, within a week.
         next_offset: The `offset` at which the schedules, people or shared channels continue, if there are more.
@@ -110,6 +112,7 @@ class OnCallOverview(Value):
     routes_difference: str = ""
     routes_warnings: tuple[str, ...] = ()
     unreachable: tuple[str, ...] = ()
+    unconnected: str = Field(default="", exclude_if=lambda warning: not warning)
     schedules: tuple[ScheduleOverview, ...] = ()
     people: tuple[RecipientOverview, ...] = ()
     channels: tuple[RecipientOverview, ...] = ()
@@ -156,6 +159,7 @@ def _with_routes(
         "has_routes": True,
         "routes_warnings": file.warnings,
         "unreachable": routing.unreachable(now),
+        "unconnected": unconnected_warning(routing.directory),
         "schedules": tuple(_schedule(on_call, name, url(schedule=name), now) for name in schedules[part]),
         "people": tuple(_recipient(routing, name, url(person=name) if schedules else "") for name in people[part]),
         "channels": tuple(_recipient(routing, name, "") for name in channels[part]),

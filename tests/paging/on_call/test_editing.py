@@ -183,7 +183,7 @@ def test_the_route_form_sets_the_working_hours_outside_which_risks_page():
 
 def test_forms_add_and_remove_entries():
     ana = submitted("person", "ana", **{"remove-1": "on"}).people["ana"]
-    assert (ana.notify, ana.then) == (("json://127.0.0.1:9/s3cret-sms",), ())
+    assert (ana.notify, ana.destinations) == ((), ("json://127.0.0.1:9/s3cret-sms",))
     assert submitted("person", "", name="cleo", url="json://127.0.0.1:9").people["cleo"].account == "cleo"
     without = submitted("remove-person", "Bén B.")
     assert [(each.notify, each.then) for each in without.routes] == [(("chat",), ()), (("shop",), ())]

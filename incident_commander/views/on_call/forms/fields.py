@@ -33,7 +33,9 @@ class FormField(Value):
 
     name: str
     label: str
-    kind: Literal["text", "number", "date", "time", "zone", "select", "checkbox", "lines", "heading"] = "text"
+    kind: Literal[
+        "text", "tel", "email", "number", "date", "time", "zone", "select", "checkbox", "lines", "heading"
+    ] = "text"
     value: str = ""
     example: str = ""
     options: list[Option] = []

@@ -2,7 +2,8 @@
 
 from ....paging.routes.documents import Document
 from ....paging.routes.routing_file import RoutingError
-from .fields import URL_EXAMPLE, Answers, Draft, Form, FormField, listed, number, select
+from .contact_fields import ContactFields, removal_field
+from .fields import URL_EXAMPLE, Answers, Draft, Form, FormField, listed, select
 
 _INVITE_APPROVER = "/invite approver"
 _INVITATIONS = {
@@ -15,29 +16,19 @@ _INVITATIONS = {
 def person_form(draft: Draft, name: str) -> Form:
     """Return the form for a person's channels, account and other names."""
     person: Document = draft.section("people")[name] if name else {"notify": []}
-    contacts = [{"notify": person["notify"]}, *person.get("then", ())]
+    contacts = ContactFields(person)
     accounts = dict.fromkeys((person.get("account", ""), *(e.name for e in draft.accounts if e.status != "revoked")))
     choices = [("", "No account"), *_INVITATIONS.items(), *((e, e) for e in accounts if e)]
     fields = [
         *(() if name else (FormField(name="name", label="Name", required=True, wide=True),)),
-        *_removals(contacts),
-        FormField(name="url", label="Add a channel URL" if name else "Channel URL", example=URL_EXAMPLE, wide=True),
+        *contacts.fields(),
         select("account", "Account", person.get("account", "") if name else _INVITE_APPROVER, choices, wide=True),
         FormField(name="names", label="Other names in calendars", value=", ".join(person.get("names", ())), wide=True),
     ]
-    if person["notify"]:
-        label = "Delay before the new channel is paged, in minutes (optional)"
-        fields.insert(-2, FormField(name="after", label=label, kind="number", wide=True))
 
     def apply(answers: Answers) -> None:
         own = name or draft.new_name(answers["name"])
-        kept = _kept(contacts, answers)
-        if answers["url"] and answers["after"]:
-            kept.append({"after_minutes": number(answers["after"]), "notify": [answers["url"]]})
-        elif answers["url"]:
-            kept[0]["notify"].append(answers["url"])
-        first, *later = [each for each in kept if each["notify"]] or [kept[0]]
-        person.update(notify=first["notify"], then=later)
+        person.update(contacts.apply(answers, own))
         answers.copy_to(person, names=listed)
         person["account"] = _account(draft, own, answers["account"])
         draft.section("people")[own] = person
@@ -47,15 +38,16 @@ def person_form(draft: Draft, name: str) -> Form:
 
 def channel_form(draft: Draft, name: str) -> Form:
     """Return the form for a shared channel, such as a team's chat."""
-    contacts = [{"notify": draft.section("channels")[name] if name else []}]
+    present = dict(enumerate(draft.section("channels")[name] if name else [], 1))
     fields = [
         *(() if name else (FormField(name="name", label="Name", required=True, wide=True),)),
-        *_removals(contacts),
+        *(removal_field(place, url) for place, url in present.items()),
         FormField(name="url", label="Add a URL" if name else "URL", example=URL_EXAMPLE, required=not name, wide=True),
     ]
 
     def apply(answers: Answers) -> None:
-        if not (urls := [*_kept(contacts, answers)[0]["notify"], *filter(None, [answers["url"]])]):
+        kept = [url for place, url in present.items() if not answers[f"remove-{place}"]]
+        if not (urls := [*kept, *filter(None, [answers["url"]])]):
             raise RoutingError("a shared channel needs a URL; add one, or remove the channel")
         draft.section("channels")[name or draft.new_name(answers["name"])] = urls
 
@@ -90,25 +82,3 @@ def _leave_layers(draft: Draft, title: str, schedule: Document, name: str) -> No
             raise RoutingError(f"{name} is the only person in a layer of {title}; change that layer first")
         if remaining != turns:
             draft.set_turns(schedule, index, remaining)
-
-
-def _removals(contacts: list[Document]) -> list[FormField]:
-    """Return a checkbox for each stored URL. The second part of a placeholder is the URL's scheme."""
-    urls = [(url, contact.get("after_minutes")) for contact in contacts for url in contact["notify"]]
-    return [
-        FormField(
-            name=f"remove-{place}",
-            label=f"Remove channel {place} ({_shown(url)}{'' if after is None else f', after {after} min'})",
-            kind="checkbox",
-        )
-        for place, (url, after) in enumerate(urls, 1)
-    ]
-
-
-def _shown(entry: str) -> str:
-    return entry.split(":")[1] if entry.startswith("saved:") else entry
-
-
-def _kept(contacts: list[Document], answers: Answers) -> list[Document]:
-    removed = (answers[each.name] for each in _removals(contacts))
-    return [contact | {"notify": [url for url in contact["notify"] if not next(removed)]} for contact in contacts]

@@ -8,6 +8,7 @@ from pydantic import TypeAdapter
 from ....paging.routes.documents import Document
 from ....paging.routes.routing_file import RoutingError
 from ....paging.schedules.model import Zone
+from .contacts import ORDER_CHOICES, ORDER_LABEL, USUAL_ORDER, email_field, entered_addresses, new_contacts, phone_field
 from .fields import URL_EXAMPLE, Answers, Draft, Form, FormField, heading, select
 
 _ROWS = (1, 2, 3)
@@ -22,15 +23,20 @@ START_FIELDS = [
         for row in _ROWS
         for field in (
             FormField(name=f"name-{row}", label=f"Person {row}", example="Name", required=row == 1),
-            FormField(name=f"url-{row}", label=f"Channel URL {row}", example=URL_EXAMPLE, required=row == 1),
+            phone_field(f"phone-{row}", f"Phone number {row}"),
+            email_field(f"email-{row}", f"Email address {row}"),
+            FormField(name=f"url-{row}", label=f"Channel URL {row} (optional)", example=URL_EXAMPLE),
         )
     ),
     heading("When are they paged?"),
+    select("order", ORDER_LABEL, USUAL_ORDER, ORDER_CHOICES, wide=True),
     select("rotation", "Handover", "weekly", _ROTATIONS),
     FormField(name="zone", label="Time zone", kind="zone", required=True),
     select("warnings", "Warnings (medium severity)", "wait", _WARNINGS, wide=True),
     heading("Who is the backup?"),
     FormField(name="name-backup", label="Backup (default: next person in the rotation)", example="Name"),
+    phone_field("phone-backup", "Backup's phone number"),
+    email_field("email-backup", "Backup's email address"),
     FormField(name="url-backup", label="Backup's URL (if not listed above)", example=URL_EXAMPLE),
     heading("Who may sign in and approve fixes?"),
     FormField(name="invite", label="Invite each person to an account, so that they can sign in", kind="checkbox"),
@@ -48,7 +54,7 @@ def start_form(draft: Draft, _: str) -> Form:
     def apply(answers: Answers) -> None:
         if draft.routes.get("routes"):
             raise RoutingError("on-call is already set up; reload the page")
-        people = [_add_person(draft, answers, row) for row in _ROWS if answers[f"name-{row}"] or answers[f"url-{row}"]]
+        people = [_add_person(draft, answers, row) for row in _ROWS if _is_filled(answers, row)]
         zone = ZoneInfo(TypeAdapter(Zone).validate_python(answers["zone"]))
         day = (draft.now.astimezone(zone) - timedelta(hours=_HANDOVER_HOUR)).date()
         start = day - timedelta(days=day.weekday() if answers["rotation"] == "weekly" else 0)
@@ -60,19 +66,26 @@ def start_form(draft: Draft, _: str) -> Form:
     return Form("Set up who is on call", START_FIELDS, apply)
 
 
+def _is_filled(answers: Answers, row: int | str) -> bool:
+    return any(answers[f"{key}-{row}"] for key in ("name", "phone", "email", "url"))
+
+
 def _add_person(draft: Draft, answers: Answers, row: int | str) -> str:
     name, url = draft.new_name(answers[f"name-{row}"]), answers[f"url-{row}"]
-    if not url:
-        raise RoutingError(f"enter a channel URL for {name}, so that they can be paged")
+    addresses = entered_addresses(name, answers[f"phone-{row}"], answers[f"email-{row}"])
+    if not addresses and not url:
+        raise RoutingError(
+            f"enter a phone number, an email address or a channel URL for {name}, so that they can be paged"
+        )
     account = draft.account_for(name, may_approve=bool(answers[f"approves-{row}"])) if answers["invite"] else ""
-    draft.section("people")[name] = {"notify": url, "account": account}
+    draft.section("people")[name] = new_contacts(addresses, url, answers["order"]) | {"account": account}
     return name
 
 
 def _add_backup(draft: Draft, answers: Answers, people: list[str]) -> list[str]:
     """Return the later steps. A backup who is in the rotation is followed by the next person, for their own turns."""
     named = [name for name in people if name.casefold() == answers["name-backup"].casefold()]
-    if not named and (answers["name-backup"] or answers["url-backup"]):
+    if not named and _is_filled(answers, "backup"):
         return [_add_person(draft, answers, "backup")]
     if len(people) < 2:
         return []

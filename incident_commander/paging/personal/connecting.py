@@ -1,0 +1,67 @@
+"""Connects, tests and disconnects Twilio and the mail server, by changing the channel templates."""
+
+from collections.abc import Mapping
+from itertools import count
+
+from ..channels import BadChannel, Message
+from ..channels.addresses import Method, normalised_recipient
+from ..routes.unconnected import NOT_CONNECTED
+from ..trial import SUBJECT
+from .providers import METHODS, MailServer, Provider, TwilioAccount
+from .service import PersonalChannels
+from .templates import Template, senders_of
+
+_TEMPLATE_NAMES: Mapping[Method, str] = {"sms": "SMS", "call": "Call", "email": "Email"}
+_TEST = Message(SUBJECT, "Incident Commander can reach you. You do not need to do anything.", "critical")
+
+
+def provider_templates(templates: Mapping[str, Template], provider: Provider) -> dict[Method, Template]:
+    """Return the templates through which addresses are paged with this provider. It is connected if there are any."""
+    senders = senders_of(templates.values())
+    return {each: senders[each] for each in METHODS[provider] if each in senders and senders[each].has_form}
+
+
+async def connect(channels: PersonalChannels, entered: TwilioAccount | MailServer, by: str, test_to: str = "") -> None:
+    """Connect a provider, or change its settings. Raises BadChannel or BadAddress, and changes nothing then.
+
+    Args:
+        test_to: A phone number or an email address that must accept a test page before the settings are saved.
+    """
+    await channels.load()
+    present = provider_templates(channels.templates, "twilio" if isinstance(entered, TwilioAccount) else "mail")
+    urls = entered.completed_from(next(iter(present.values()), None)).urls()
+    # A template keeps its name, because the addresses in people's accounts refer to it.
+    templates = {
+        method: Template(present[method].name if method in present else _unused_name(method, channels.templates), url)
+        for method, url in urls.items()
+    }
+    method, first = next(iter(templates.items()))
+    if test_to and (failure := await _send_test(first, method, test_to)):
+        raise BadChannel(f"nothing was saved, because the test failed: {failure}")
+    await channels.put_templates(list(templates.values()), by)
+
+
+async def send_provider_test(channels: PersonalChannels, method: Method, recipient: str) -> None:
+    """Send a test page to any phone number or email address. Raises BadChannel if it is not accepted."""
+    await channels.load()
+    if (template := senders_of(channels.templates.values()).get(method)) is None:
+        raise BadChannel(NOT_CONNECTED[method])
+    if failure := await _send_test(template, method, recipient):
+        raise BadChannel(f"the test failed: {failure}")
+
+
+async def template_names(channels: PersonalChannels, provider: Provider) -> list[str]:
+    """Return the names of the templates to remove in order to disconnect a provider."""
+    await channels.load()
+    if not (templates := provider_templates(channels.templates, provider)):
+        raise BadChannel(NOT_CONNECTED[METHODS[provider][0]])
+    return [each.name for each in templates.values()]
+
+
+async def _send_test(template: Template, method: Method, recipient: str) -> str:
+    return await template.channel(normalised_recipient(method, recipient)).send(_TEST)
+
+
+def _unused_name(method: Method, templates: Mapping[str, Template]) -> str:
+    names = (_TEMPLATE_NAMES[method] + (f" {number}" if number > 1 else "") for number in count(1))
+    return next(each for each in names if each not in templates)

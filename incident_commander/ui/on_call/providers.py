@@ -1,0 +1,169 @@
+"""The panel, the warning and the dialogs for Twilio and the mail server."""
+
+import reflex as rx
+from reflex.event import EventHandler
+
+from ...paging.personal.providers import ENCRYPTIONS, MAX_FIELD_CHARACTERS
+from ...views.on_call.addresses import ProviderRow
+from ..components.commands import command
+from ..components.dialogs import dialog, opener
+from ..components.operator import choice, control_form, field, form_dialog, hidden, problem, submit
+from ..components.panels import muted, panel, rows
+from .editor import ReportingDialog, confirmation
+from .providers_state import CONTROL, ProvidersState
+from .state import OnCallState
+
+_PHONE = {"type": "tel", "placeholder": "+1 415 555 0123"}
+_EMAIL = {"type": "email", "placeholder": "ana@example.com"}
+
+
+def providers_panel() -> rx.Component:
+    """Render Twilio and the mail server with their buttons, for admins."""
+    listed = rows(OnCallState.providers, _provider)
+    return rx.cond(OnCallState.providers, panel("Texts, calls and email", listed, name="providers"))
+
+
+def unconnected_warning() -> rx.Component:
+    """Render the warning that addresses are skipped. An admin can connect the missing providers from it."""
+    buttons = rx.foreach(OnCallState.providers, lambda row: rx.cond(row.is_needed, _connect_button(row)))
+    warning = rx.el.div(
+        rx.el.p(OnCallState.unconnected, role="alert"),
+        rx.cond(OnCallState.providers, rx.el.div(buttons, class_name="buttons")),
+        id="unconnected",
+        class_name="on-call-problems",
+    )
+    return rx.cond(OnCallState.unconnected != "", warning)
+
+
+def provider_dialogs() -> rx.Component:
+    """Render the dialogs that the buttons of the panel and the warning open."""
+    tests = (
+        form_dialog(
+            CONTROL,
+            "test-twilio",
+            "Send a test",
+            ProvidersState.test_provider,
+            field("Phone number", "recipient", wide=False, required=True, **_PHONE),
+            choice("Method", "method", (("sms", "Text"), ("call", "Call"))),
+        ),
+        form_dialog(
+            CONTROL,
+            "test-mail",
+            "Send a test",
+            ProvidersState.test_provider,
+            hidden("method", "email"),
+            field("Email address", "recipient", required=True, **_EMAIL),
+        ),
+    )
+    return rx.cond(OnCallState.providers, rx.fragment(_twilio_dialog(), _mail_dialog(), *tests, _disconnect_dialog()))
+
+
+def _provider(row: ProviderRow) -> rx.Component:
+    review = ProvidersState.review_disconnection(row.provider)  # type: ignore[misc]
+    connected = rx.fragment(
+        opener("Send a test", f"test-{row.provider}"),
+        _form_button(row, "Change", "quiet-button"),
+        opener("Disconnect", "disconnect", "quiet-button", review, provider=row.provider, title=row.title),
+    )
+    return rx.el.li(
+        rx.el.div(rx.el.strong(row.title), muted(row.status)),
+        rx.el.div(rx.cond(row.is_connected, connected, _connect_button(row)), class_name="buttons"),
+        data_provider=row.provider,
+    )
+
+
+def _connect_button(row: ProviderRow) -> rx.Component:
+    return _form_button(row, rx.cond(row.provider == "twilio", "Connect Twilio", "Connect a mail server"), "secondary")
+
+
+def _form_button(row: ProviderRow, label: rx.Var[str] | str, style: str) -> rx.Component:
+    """Render a button like `opener`, whose prefilled fields are known only at run time."""
+    return rx.el.button(
+        label,
+        type="button",
+        class_name=style,
+        aria_haspopup="dialog",
+        data_opens=f"connect-{row.provider}",
+        data_fill=rx.Var.create(row.settings).to_string(),
+    )
+
+
+def _twilio_dialog() -> rx.Component:
+    replies = rx.cond(
+        OnCallState.incoming_texts_url != "",
+        rx.el.div(
+            muted(
+                "To let people acknowledge by reply, open the number in the Twilio Console, and enter this URL as "
+                'the webhook for "A message comes in".'
+            ),
+            command(OnCallState.incoming_texts_url, label="Webhook URL for incoming texts"),
+            class_name="wide",
+        ),
+        muted("To let people acknowledge by reply, set IC_PUBLIC_URL to an address that Twilio can reach."),
+    )
+    return _connect_dialog(
+        "twilio",
+        "Connect Twilio",
+        ProvidersState.connect_twilio,
+        field("Account SID", "sid", required=True, placeholder="AC…", spell_check=False),
+        _secret("Auth token", "token"),
+        field("Twilio phone number", "number", wide=False, required=True, **_PHONE),
+        field("Send a test text to (optional)", "test_to", wide=False, type="tel"),
+        muted("The token is stored encrypted, and is never shown again. To keep a saved token, leave the field empty."),
+        replies,
+    )
+
+
+def _mail_dialog() -> rx.Component:
+    text = {"spell_check": False, "auto_capitalize": "none", "max_length": MAX_FIELD_CHARACTERS}
+    return _connect_dialog(
+        "mail",
+        "Connect a mail server",
+        ProvidersState.connect_mail,
+        field("Host", "host", wide=True, required=True, placeholder="smtp.example.com", **text),
+        choice("Encryption", "encryption", ENCRYPTIONS.items()),
+        field("Port (optional)", "port", wide=False, input_mode="numeric", placeholder="The usual port"),
+        field("User", "user", wide=False, **text),
+        _secret("Password", "password", wide=False),
+        field("Sender", "sender", wide=False, required=True, placeholder="pager@example.com", **text),
+        field("Send a test to (optional)", "test_to", wide=False, type="email"),
+        muted(
+            "The password is stored encrypted, and is never shown again. Enter it again if you change anything but "
+            "the sender."
+        ),
+    )
+
+
+def _secret(label: str, name: str, *, wide: bool = True) -> rx.Component:
+    """Render a field that the browser does not fill with the admin's own password."""
+    secret = rx.el.input(name=name, type="password", auto_complete="new-password")
+    return rx.el.label(rx.el.span(label), secret, class_name="wide" if wide else "")
+
+
+def _connect_dialog(provider: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
+    form = control_form(*fields, submit("Save", CONTROL), on_submit=handler, reset=False, key=ProvidersState.saves)
+    return dialog(f"connect-{provider}", title, form, problem(CONTROL))
+
+
+def _disconnect_dialog() -> rx.Component:
+    cancel = rx.el.button("Cancel", type="button", class_name="quiet-button", data_closes="")
+    form = control_form(
+        rx.el.input(type="hidden", name="provider"),
+        field("Service", "title", read_only=True),
+        rx.el.p(
+            "The numbers and addresses on the People tab are kept, but skipped. Those that people added to their own "
+            "accounts for this service are deleted."
+        ),
+        confirmation(ProvidersState.losses, "Disconnect it anyway"),
+        submit("Disconnect", CONTROL),
+        on_submit=ProvidersState.disconnect,
+        reset=False,
+    )
+    return ReportingDialog.create(
+        rx.el.div(rx.el.h2("Disconnect"), cancel, class_name="panel-head"),
+        form,
+        problem(CONTROL),
+        data_dialog="disconnect",
+        aria_label="Disconnect",
+        on_close=ProvidersState.forget_losses,
+    )

@@ -1,0 +1,122 @@
+"""The event handlers that connect, test and disconnect Twilio and the mail server."""
+
+from collections import defaultdict
+from collections.abc import Awaitable, Callable
+
+import reflex as rx
+from pydantic import TypeAdapter
+
+from ...paging.channels.addresses import Method
+from ...paging.personal.connecting import connect, send_provider_test, template_names
+from ...paging.personal.providers import MailServer, Provider, TwilioAccount
+from ...paging.personal.service import PersonalChannels
+from ...paging.routes.unconnected import some_people
+from ...views.operations import Operations
+from ..operator import TOAST, act
+from .state import Form, OnCallState
+
+CONTROL = f"{TOAST}providers"
+_PROVIDER, _METHOD = TypeAdapter[Provider](Provider), TypeAdapter[Method](Method)
+
+
+class ProvidersState(OnCallState):
+    """The dialogs for Twilio and the mail server. What is entered in them is never kept here.
+
+    Attributes:
+        losses: The warning about the people whom the disconnection in the open dialog would leave without a channel.
+        saves: The number of saved forms. It replaces the forms in the browser, so that they forget the secrets.
+    """
+
+    losses: list[str] = []
+    saves: int = 0
+
+    @rx.event(background=True)
+    async def connect_twilio(self, form: Form) -> None:
+        """Connect Twilio, or change its settings."""
+
+        async def change(channels: PersonalChannels, by: str, form: Form) -> str:
+            account = TwilioAccount(*(form[name].strip() for name in ("sid", "token", "number")))
+            return await _connect(self, channels, account, by, form["test_to"].strip())
+
+        await _apply(self, form, change)
+
+    @rx.event(background=True)
+    async def connect_mail(self, form: Form) -> None:
+        """Connect a mail server, or change its settings."""
+
+        async def change(channels: PersonalChannels, by: str, form: Form) -> str:
+            entered = {name: form[name].strip() for name in ("host", "port", "encryption", "user", "sender")}
+            server = MailServer(**entered, password=form["password"])
+            return await _connect(self, channels, server, by, form["test_to"].strip())
+
+        await _apply(self, form, change)
+
+    @rx.event(background=True)
+    async def test_provider(self, form: Form) -> None:
+        """Send a test page to the phone number or the email address in the form."""
+
+        async def change(channels: PersonalChannels, _: str, form: Form) -> str:
+            await send_provider_test(channels, _METHOD.validate_python(form["method"]), form["recipient"])
+            return "The test page was sent. Check that it has arrived."
+
+        await _apply(self, form, change)
+
+    @rx.event(background=True)
+    async def review_disconnection(self, provider: str) -> None:
+        """Find the people who would have no channel left without a provider."""
+
+        async def work(operations: Operations, _: str) -> str:
+            await _review(self, operations.personal_channels, provider)
+            return ""
+
+        await act(self, "review a disconnection", work)
+
+    @rx.event(background=True)
+    async def disconnect(self, form: Form) -> None:
+        """Disconnect a provider. If anybody loses their last channel, the admin must have confirmed the warning."""
+
+        async def change(channels: PersonalChannels, by: str, form: Form) -> str:
+            confirmed = list(self.losses) if form["confirm"] else []
+            if await _review(self, channels, form["provider"]) not in ([], confirmed):
+                raise ValueError("nothing has changed yet. Confirm the effects above to continue.")
+            names = await template_names(channels, _PROVIDER.validate_python(form["provider"]))
+            await channels.remove_templates(names, by, confirmed=True)
+            return "Twilio was disconnected." if form["provider"] == "twilio" else "The mail server was disconnected."
+
+        await _apply(self, form, change)
+
+    @rx.event()
+    def forget_losses(self) -> None:
+        """Withdraw the warning, because its dialog has closed."""
+        self.losses = []
+
+
+async def _connect(
+    state: ProvidersState, channels: PersonalChannels, entered: TwilioAccount | MailServer, by: str, test_to: str
+) -> str:
+    await connect(channels, entered, by, test_to)
+    async with state:
+        state.saves += 1
+    saved = "Twilio is connected." if isinstance(entered, TwilioAccount) else "The mail server is connected."
+    return f"{saved} Check that the test page has arrived." if test_to else f"{saved} Send a test page to check it."
+
+
+async def _review(state: ProvidersState, channels: PersonalChannels, provider: str) -> list[str]:
+    names = await channels.left_without_channel(await template_names(channels, _PROVIDER.validate_python(provider)))
+    losses = [f"{some_people(names)} would have no channel left, and could not be paged."] if names else []
+    async with state:
+        state.losses = losses
+    return losses
+
+
+async def _apply(
+    state: ProvidersState, form: Form, change: Callable[[PersonalChannels, str, Form], Awaitable[str]]
+) -> None:
+    async def work(operations: Operations, by: str) -> str:
+        answers = defaultdict(str, {name: str(each or "") for name, each in form.items()})
+        notice = await change(operations.personal_channels, by, answers)
+        async with state:
+            await state._read()
+        return notice
+
+    await act(state, CONTROL, work)

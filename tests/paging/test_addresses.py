@@ -1,0 +1,190 @@
+"""Phone numbers and email addresses in the routes are paged once Twilio and a mail server are connected."""
+
+from dataclasses import replace
+from datetime import timedelta
+from unittest.mock import patch
+
+import pytest
+
+from incident_commander.access.accounts import Accounts
+from incident_commander.domain.settings import Settings
+from incident_commander.paging.channels import BadChannel, Channel
+from incident_commander.paging.channels.addresses import BadAddress, normalised_entry
+from incident_commander.paging.personal.connecting import connect, send_provider_test, template_names
+from incident_commander.paging.personal.providers import MailServer, TwilioAccount
+from incident_commander.paging.personal.service import LastChannel, PersonalChannels
+from incident_commander.paging.routes.documents import routes_of
+from incident_commander.paging.routes.routing import Routing
+from incident_commander.paging.routes.unconnected import unconnected_warning
+from incident_commander.paging.tested_addresses import read_tested
+from incident_commander.views.on_call.addresses import address_rows, provider_rows
+
+from .mail_server import mail_server
+from .team import team
+
+ROUTES = """
+[people.dee]
+notify = []
+account = "dee"
+then = [{ after_minutes = 2, notify = "+1 (415) 555-0123" }, { after_minutes = 3, notify = "call:+14155550123" }]
+[people.eli]
+notify = "eli@example.com"
+then = [{ after_minutes = 2, notify = "sms:+14155550124" }, { after_minutes = 3, notify = "json://eli.example" }]
+[people.fay]
+notify = "Fay+pages@Example.com"
+[[routes]]
+notify = "dee"
+then = "ben"
+"""
+TWILIO = TwilioAccount("AC" + "a" * 32, "s3cret" + "b" * 26, "+1 415 555 0100")
+REAL_SEND = Channel.send
+USER, PASSWORD = "pager+%41@example.com", " s3cret %41+&=/?#@:{email}ü'\""
+
+
+@pytest.fixture
+async def shop(tmp_path):
+    async with team(tmp_path, ROUTES) as made:
+        made.routing = made.notifications.routing
+        made.personal = PersonalChannels(made.database, made.routing, Settings())
+        yield made
+
+
+@pytest.fixture
+def smtp():
+    with mail_server(USER, PASSWORD) as server:
+        server.form = MailServer("127.0.0.1", server.port, "insecure", USER, PASSWORD, "On call <pager@example.com>")
+        yield server
+
+
+def contacts(routing, name):
+    return [(each.after / timedelta(minutes=1), *each.channels) for each in routing.named[name].contacts]
+
+
+async def statuses(shop, name, *, is_admin=True):
+    async with shop.database.read() as unit:
+        tested = await read_tested(shop.database, unit)
+    return [(each.label, each.state) for each in address_rows(shop.routing.named[name], tested, is_admin=is_admin)]
+
+
+@pytest.mark.parametrize(
+    ("written", "normalised"),
+    [
+        ("+1 (415) 555-0123", "sms:+14155550123"),
+        ("Call: +44 (0)20 7946 0123", "call:+442079460123"),
+        ("mailto:Ana@Example.COM", "Ana@example.com"),
+        ("json://ana@example.com", "json://ana@example.com"),
+    ],
+)
+def test_an_address_is_normalised(written, normalised):
+    assert normalised_entry(written) == normalised
+
+
+@pytest.mark.parametrize("written", ["212 555 0199", "sms:+1", "ana@example.com,ben@example.com", "o'hara@example.com"])
+def test_an_invalid_address_is_refused_without_being_quoted(written):
+    with pytest.raises(BadAddress) as refused:
+        normalised_entry(written)
+    assert written not in str(refused.value)
+
+
+async def test_an_unconnected_address_is_skipped_at_once_with_one_warning(shop):
+    assert await shop.fire("Errors") == ["ben: CRITICAL, needs you"]
+    assert contacts(shop.routing, "eli") == [(0, "eli: json://eli.example")]
+    (row,) = (each for each in await shop.notifications.state() if each.name == "phone and email")
+    assert row.detail == (
+        "Texts and calls to dee and eli are skipped, because Twilio is not connected. "
+        "Emails to eli and fay are skipped, because no mail server is connected. dee and fay cannot be paged at all. "
+        "An admin can connect Twilio and a mail server on the On call page."
+    )
+    results = await shop.notifications.send_test("dee", "admin")
+    assert [each.failure for each in results] == ["Twilio is not connected"] * 2
+
+
+def test_a_thousand_people_share_one_warning():
+    people = {f"p{number}": {"notify": f"p{number}@example.com"} for number in range(1000)}
+    routing = Routing((), routes_of({"people": people, "routes": [{"notify": list(people)}]}))
+    assert unconnected_warning(routing.directory).startswith("Emails to p0, p1, p2 and 997 others are skipped")
+    assert routing.unreachable(None) == ()
+
+
+async def test_the_next_contact_takes_the_time_of_one_that_is_skipped(shop, smtp):
+    await connect(shop.personal, smtp.form, "admin")
+    assert contacts(shop.routing, "eli") == [(0, "eli: email"), (2, "eli: json://eli.example")]
+
+
+async def test_another_worker_texts_at_once_a_person_without_a_push_device(shop):
+    await connect(PersonalChannels(shop.database, Routing(()), Settings()), TWILIO, "admin")
+    await shop.personal.load()
+    assert contacts(shop.routing, "dee") == [(0, "dee: SMS"), (3, "dee: call")]
+    assert await shop.fire("Errors") == ["SMS: CRITICAL, needs you"]
+    async with shop.database.read() as unit:
+        events = await unit.ledger.after(0, 1000)
+    assert ("dee: SMS" in str(events), "4155550123" in str(events), "s3cret" in str(events)) == (True, False, False)
+
+
+async def test_an_existing_template_serves_until_twilio_is_connected_and_keeps_its_addresses(shop):
+    await Accounts(shop.database).invite("dee", "responder", "admin")
+    await shop.personal.put_template("SMS", "json://sms.example/{phone}", "admin")
+    await shop.personal.add_address("dee", "SMS", "+14155550199")
+    assert contacts(shop.routing, "dee") == [(0, "dee: SMS (personal)"), (2, "dee: SMS")]
+    assert (
+        "Texts use the channel template SMS."
+        in provider_rows(shop.personal.templates, shop.routing.directory)[0].status
+    )
+    await connect(shop.personal, TWILIO, "admin")
+    assert await template_names(shop.personal, "twilio") == ["SMS 2", "Call"]
+    assert shop.personal.templates["SMS"].url == "json://sms.example/{phone}"
+    assert (await statuses(shop, "dee"))[0] == ("Text (from their account)", "never")
+
+
+async def test_disconnecting_names_those_who_lose_their_last_channel(shop):
+    await connect(shop.personal, TWILIO, "admin")
+    names = await template_names(shop.personal, "twilio")
+    assert await shop.personal.left_without_channel(["Call"]) == []
+    with pytest.raises(LastChannel, match=r"^dee would have no channel left"):
+        await shop.personal.remove_templates(names, "admin")
+    assert shop.routing.named["dee"].is_reachable
+    await shop.personal.remove_templates(names, "admin", confirmed=True)
+    assert not shop.routing.named["dee"].is_reachable
+
+
+async def test_a_saved_secret_is_never_shown_and_is_kept_only_for_the_same_server(shop, smtp):
+    await connect(shop.personal, TWILIO, "admin")
+    await connect(shop.personal, smtp.form, "admin")
+    twilio, mail = provider_rows(shop.personal.templates, shop.routing.directory)
+    assert "s3cret" not in f"{twilio}{mail}"
+    assert MailServer(**{name: each for name, each in mail.settings.items() if name != "test_to"}) == replace(
+        smtp.form, password=""
+    )
+    await connect(shop.personal, replace(TWILIO, token="", number="+14155550101"), "admin")
+    assert (
+        shop.personal.templates["Call"].url
+        == f"twilio://{TWILIO.sid}:{TWILIO.token}@+14155550101/{{phone}}?method=call"
+    )
+    await connect(shop.personal, replace(smtp.form, password="", sender="new@example.com"), "admin")
+    assert MailServer.of(shop.personal.templates["Email"]).password == PASSWORD
+    with pytest.raises(BadChannel, match="enter both the user and the password"):
+        await connect(shop.personal, replace(smtp.form, password="", host="localhost"), "admin")
+
+
+async def test_a_test_page_arrives_by_mail_and_confirms_the_address(shop, smtp):
+    await connect(shop.personal, smtp.form, "admin")
+    assert await statuses(shop, "fay") == [("Email Fay+pages@example.com", "never")]
+    with patch.object(Channel, "send", REAL_SEND):
+        await shop.notifications.send_test("fay", "admin")
+        assert smtp.recipients == ["Fay+pages@example.com"]
+        assert await statuses(shop, "fay", is_admin=False) == [("Email", "accepted")]
+        assert await statuses(shop, "eli", is_admin=False) == [("Email", "never"), ("Text", "skipped")]
+        smtp.credentials[1] = "changed"
+        await shop.notifications.send_test("fay", "admin")
+        assert await statuses(shop, "fay", is_admin=False) == [("Email", "failed")]
+
+
+async def test_settings_that_fail_their_test_are_not_saved(shop, smtp):
+    with patch.object(Channel, "send", REAL_SEND):
+        await connect(shop.personal, smtp.form, "admin", test_to="ada@example.com")
+        with pytest.raises(
+            BadChannel, match="nothing was saved, because the test failed: the mail server answered 535"
+        ):
+            await connect(shop.personal, replace(smtp.form, password="wrong"), "admin", test_to="ada@example.com")
+        await send_provider_test(shop.personal, "email", "bo@example.com")
+    assert smtp.recipients == ["ada@example.com", "bo@example.com"]
