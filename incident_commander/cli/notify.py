@@ -32,7 +32,7 @@ def trial(
     name: Annotated[
         str,
         typer.Argument(
-            metavar="PERSON|CHANNEL", help="A saved channel, or a person, channel or schedule of the routes file."
+            metavar="PERSON|CHANNEL", help="A saved channel, or a person, team, channel or schedule of the routes file."
         ),
     ],
     by: Annotated[str, typer.Option("--by", help="Who the page is from. [default: the current user]")] = "",
@@ -59,7 +59,7 @@ def _needing_stored_state(routing: Routing) -> list[str]:
     if routing.file is None:
         return []
     linked = (name for name, each in routing.file.people.items() if each.account)
-    return [*routing.file.schedules, *linked, *(name for name, each in routing.named.items() if each.addresses)]
+    return [*routing.file.schedules, *routing.file.teams, *linked, *(name for name, each in routing.named.items() if each.addresses)]
 
 
 async def _record(settings: Settings, routing: Routing, results: Sequence[Tested]) -> None:
@@ -92,7 +92,7 @@ def explain_command(
     for period in periods:
         typer.echo("\n".join(("", *_lines(period, routing, began_at))))
     named = {name for period in periods for route in period.routes for name in (*route.notify, *route.then)}
-    for name in sorted(named.intersection(routing.on_call.schedules) if routing.on_call else ()):
+    for name in sorted(set(routing.members(*named)).intersection(routing.on_call.schedules) if routing.on_call else ()):
         for problem in routing.on_call.problems(name, began_at) if routing.on_call else ():
             typer.echo(f"\nWarning about the schedule {name}: {problem}")
 

@@ -178,7 +178,7 @@ class RoutesEditor:
             return url if was_checked or key.startswith("schedules.") else _channel_url(url, key)
 
         file = routes_of(with_urls(document, url_of))
-        for name in (*file.people, *file.channels, *file.schedules):
+        for name in (*file.people, *file.channels, *file.schedules, *file.teams):
             if not 1 <= len(name) <= LONGEST_NAME or not name.isprintable() or "://" in name:
                 raise RoutingError(f"a name must have 1 to {LONGEST_NAME} printable characters, and cannot be a URL")
         return file

@@ -101,7 +101,11 @@ def _failing(waiting: Sequence[Notification]) -> list[str]:
 def _on_call(routing: Routing) -> HealthRow:
     told = routing.recipients(RouteCriteria("critical"), datetime.now(UTC))
     turns = [" and ".join(turn) for turn in told.then]
-    after = f"; then {', '.join(turns)}, one every {text.duration(told.every.total_seconds())}" if turns else ""
+    waits = [text.duration(wait.total_seconds()) for wait in told.waits]
+    if len(set(waits)) == 1:
+        after = f"; then {', '.join(turns)}, one every {waits[0]}"
+    else:
+        after = "".join(f"; {wait} later, {turn}" for wait, turn in zip(waits, turns, strict=True))
     detail = f"A critical alert would notify {', '.join(told.first) or 'nobody'}{after}"
     on_call, now = routing.on_call, datetime.now(UTC)
     problems = [

@@ -71,7 +71,7 @@ def count_test(tested_at: MutableMapping[T, list[datetime]], channels: Iterable[
 
 def _channels(routing: Routing, name: str, now: datetime) -> tuple[list[str], list[Tested]]:
     """Return the channels to test, and a failure for each address that is skipped."""
-    known = [*routing.named, *(routing.file.schedules if routing.file else ()), *routing.always]
+    known = [*routing.named, *((*routing.file.schedules, *routing.file.teams) if routing.file else ()), *routing.always]
     if not known:
         raise UnknownRecipient(
             "no channel is configured; add one on the Setup page, or set IC_NOTIFY_FILE or IC_NOTIFY_URLS"
@@ -85,6 +85,8 @@ def _channels(routing: Routing, name: str, now: datetime) -> tuple[list[str], li
     if not (recipients := [each for each in named if each.is_reachable or each.unconnected]):
         if found in routing.named:
             raise UnknownRecipient(f"{found} has no channel; add one on the On call page")
+        if routing.file and found in routing.file.teams:
+            raise UnknownRecipient(f"no member of the team {found!r} has a channel or is currently on call")
         raise UnknownRecipient(f"nobody is currently on call for the schedule {found!r}")
     return [channel for each in recipients for channel in each.channels], _skipped(recipients)
 

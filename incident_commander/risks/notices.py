@@ -154,6 +154,6 @@ def _working_day(route: Route, routing: Routing, now: datetime) -> str:
         return next((str(now.astimezone(each.zone).date()) for each in hours if now in each), "")
     zones: list[tzinfo] = [each.zone for each in route.hours or ()]
     if on_call := routing.on_call:
-        zones += (on_call.zone(name) for name in route.notify if name in on_call.schedules)
+        zones += (on_call.zone(name) for name in routing.members(*route.notify) if name in on_call.schedules)
     local = now.astimezone(next(iter(zones), UTC))
     return str(local.date()) if local.hour in DAYTIME else ""

@@ -66,17 +66,19 @@ def walk(
     reached = max((page.step for page in pages), default=0)
     first = reached - reached % size
     due: datetime | None = now
+    wait = chain.wait  # that of the last step that had recipients
     for number in count(first):
         if number > first and number % size == 0:
-            due = _round_due_at(progress, chain, pages, completed_rounds=number // size, urgent=urgent)
+            due = _round_due_at(progress, chain, pages, wait, completed_rounds=number // size, urgent=urgent)
         step = _step_at(chain, number)
-        if number > reached and not _can_advance(progress, step, due, chain.wait):
+        if number > reached and not _can_advance(progress, step, due, wait):
             break
         if not step:
             continue
         sent = {page.channel: page for page in pages if page.step == number}
         _page_step(progress, number, step, sent, urgent=urgent)
-        due = _next_step_at(step, sent, chain.wait, now, urgent=urgent, asked_at=asked_at)
+        wait = chain.waits[number % size]
+        due = _next_step_at(step, sent, wait, now, urgent=urgent, asked_at=asked_at)
     return progress
 
 
@@ -87,14 +89,20 @@ def _step_at(chain: Chain, number: int) -> Step:
 
 
 def _round_due_at(
-    progress: ChainProgress, chain: Chain, pages: Sequence[QueuedPage], *, completed_rounds: int, urgent: bool
+    progress: ChainProgress,
+    chain: Chain,
+    pages: Sequence[QueuedPage],
+    wait: timedelta,
+    *,
+    completed_rounds: int,
+    urgent: bool,
 ) -> datetime | None:
     """Return when the chain starts again, or None if it does not repeat or the current round is not finished."""
     rounds = chain.rounds if urgent else 1
     repeats = rounds is None or completed_rounds < rounds
     if not repeats or progress.next_at is not None:
         return None
-    return _next_round_at(progress, pages, chain.wait)
+    return _next_round_at(progress, pages, wait)
 
 
 def _can_advance(progress: ChainProgress, step: Step, due: datetime | None, wait: timedelta) -> bool:

@@ -57,7 +57,8 @@ def fallback_chain(routing: Routing, chain: Chain, alert: RouteCriteria, now: da
     second = _reachable(on_call(routing, now), {*paged, *first})
     steps = tuple(step for step in (first, second) if step)
     people = (each for each in routing.named.values() if each.is_person)
-    return Chain(steps or (_reachable(people, paged),), chain.wait, rounds=None)
+    steps = steps or (_reachable(people, paged),)
+    return Chain(steps, (chain.wait,) * len(steps), rounds=None)
 
 
 def admins(routing: Routing, services: Sequence[str] = ()) -> list[Recipient]:

@@ -47,14 +47,17 @@ def lost_backups(before: Outlook, after: Outlook, changed: Collection[str]) -> l
     lost_channels = _reachable(before) - _reachable(after)
     found = []
     for old, new in _same_routes(before.routes, after.routes):
-        if old.then and (old.key != new.key or lost_channels or any(name in changed for name in _names(new))):
+        names = _names(after, new)
+        is_edited = old.key != new.key or _names(before, old) != names
+        if old.then and (is_edited or lost_channels or any(name in changed for name in names)):
             found += _sentences(_losses(before, old, after, new), after, new)
     return list(dict.fromkeys(found))
 
 
 def missing_backups(outlook: Outlook, schedules: Collection[str]) -> list[str]:
     """Return a sentence for each route of these schedules whose backup is the person on call, or is away."""
-    routes = {each.key: each for each in outlook.routes if any(name in schedules for name in each.notify)}
+    members = outlook.routing.members
+    routes = {each.key: each for each in outlook.routes if any(name in schedules for name in members(*each.notify))}
     found = (text for route in routes.values() for text in _sentences(_missing(outlook, route), outlook, route))
     return list(dict.fromkeys(found))
 
@@ -106,7 +109,7 @@ def _dropped(was: _Steps, will_be: _Steps) -> tuple[str, ...]:
 
 def _sentences(findings: Iterable[_Finding], outlook: Outlook, route: Route) -> list[str]:
     """Return each distinct sentence once, with the first period to which it applies."""
-    schedule = next((name for name in _names(route) if name in outlook.on_call.schedules), None)
+    schedule = next((name for name in _names(outlook, route) if name in outlook.on_call.schedules), None)
     zone = outlook.on_call.zone(schedule) if schedule else ZoneInfo("UTC")
     scope = f"For {people_text(route.notify)}, " if route.notify else ""
     sentences: dict[tuple[str, ...], str] = {}
@@ -120,7 +123,8 @@ def _sentences(findings: Iterable[_Finding], outlook: Outlook, route: Route) -> 
 
 def _steps(outlook: Outlook, route: Route, absences: Sequence[Absence], moment: datetime) -> _Steps:
     def recipients(name: str) -> tuple[str, ...]:
-        return tuple(each for each in outlook.turn_at(name, moment).people if outlook.routing.named[each].is_reachable)
+        people = (each for member in outlook.routing.members(name) for each in outlook.turn_at(member, moment).people)
+        return _distinct(each for each in people if outlook.routing.named[each].is_reachable)
 
     first = _distinct(each for name in route.notify for each in recipients(name))
     later = [name for name in route.then if recipients(name)]
@@ -131,7 +135,8 @@ def _steps(outlook: Outlook, route: Route, absences: Sequence[Absence], moment: 
     unavailable: list[str] = []
     for name in later:
         # Somebody whom an override has made the backup has agreed to it, as in a swap.
-        excluded = {*first} if outlook.turn_at(name, moment).overridden else {*first, *absent}
+        has_agreed = any(outlook.turn_at(member, moment).overridden for member in outlook.routing.members(name))
+        excluded = {*first} if has_agreed else {*first, *absent}
         if available := tuple(each for each in recipients(name) if each not in excluded):
             backups.append(available)
         else:
@@ -152,16 +157,16 @@ def _same_routes(before: Sequence[Route], after: Sequence[Route]) -> Iterator[tu
             yield old, new or edited[0]
 
 
-def _names(route: Route) -> tuple[str, ...]:
-    return (*route.notify, *route.then)
+def _names(outlook: Outlook, route: Route) -> tuple[str, ...]:
+    return outlook.routing.members(*route.notify, *route.then)
 
 
 def _turns(outlook: Outlook, route: Route) -> list[Turn]:
-    return [turn for name in _names(route) for turn in outlook.turns(name)]
+    return [turn for name in _names(outlook, route) for turn in outlook.turns(name)]
 
 
 def _absences(outlook: Outlook, route: Route) -> list[Absence]:
-    return [each for name in _names(route) for each in outlook.absences(name)]
+    return [each for name in _names(outlook, route) for each in outlook.absences(name)]
 
 
 def _reachable(outlook: Outlook) -> set[str]:

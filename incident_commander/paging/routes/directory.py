@@ -163,7 +163,12 @@ class Directory:
         self._entries: dict[str, _Entry] = {}
         people = list(reversed(self._people.items()))  # of several people with one name, the first is found
         self._by_account = {person.account.casefold(): name for name, person in people if person.account}
-        self._by_alias = {alias.casefold(): name for name, person in people for alias in (name, *person.names)}
+        self._by_alias = {
+            alias.casefold(): name
+            for name, person in people
+            for alias in (name, *person.names)
+            if person.link_by_name or alias.casefold() not in self._accounts
+        }
         known = tuple(each._entries for each in earlier)
         self.named = self._add_file(file, known) if file else {}
         self.unlisted = self._add_unlisted(known) if file else {}
@@ -187,7 +192,10 @@ class Directory:
         """Return the account of the person with one of these names, or None if they have none."""
         if (person := self.person(*names)) is not None:
             listed = self._people[person.name]
-            names = (listed.account,) if listed.account else (person.name, *listed.names)
+            if listed.account:
+                names = (listed.account,)
+            elif listed.link_by_name:
+                names = (person.name, *listed.names)
         return next((self._accounts[name.casefold()] for name in names if name.casefold() in self._accounts), None)
 
     def is_limited(self, person: str) -> bool:

@@ -10,6 +10,7 @@ from pydantic import BaseModel, ValidationError
 
 from ...domain.files.toml import explained
 from ...domain.hours import WeeklyHours
+from ..schedules.model import Layer
 from .routing_file import RoutingError, RoutingFile
 
 Document = dict[str, Any]
@@ -25,11 +26,12 @@ _HEADING = (
 
 def document_of(file: RoutingFile) -> Document:
     """Return routes as a document, without the keys that have their default value. It contains the secret URLs."""
-    document = cast(Document, _plain(file))
-    for schedule in document.get("schedules", {}).values():
-        for layer in schedule.get("layers", ()):
-            layer["people"] = [turn[0] if len(turn) == 1 else turn for turn in layer["people"]]
-    return document
+    return plain(file)
+
+
+def plain(entry: BaseModel) -> Document:
+    """Return a part of the routes, such as a schedule or a route, as it appears in their document."""
+    return cast(Document, _plain(entry))
 
 
 def routes_of(document: object) -> RoutingFile:
@@ -76,7 +78,10 @@ def _plain(value: object) -> object:
         return value.written
     if isinstance(value, BaseModel):
         defaults = {name: field.default for name, field in type(value).model_fields.items()}
-        return {name: _plain(getattr(value, name)) for name in defaults if getattr(value, name) != defaults[name]}
+        keys = {name: _plain(getattr(value, name)) for name in defaults if getattr(value, name) != defaults[name]}
+        if isinstance(value, Layer):
+            keys["people"] = [turn[0] if len(turn) == 1 else list(turn) for turn in value.people]
+        return keys
     if isinstance(value, dict):
         return {name: _plain(each) for name, each in value.items()}
     if isinstance(value, tuple):

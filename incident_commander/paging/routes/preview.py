@@ -21,7 +21,7 @@ class EscalationStep(Value):
     """One step of a route.
 
     Attributes:
-        names: The people, shared channels and schedules that the route lists for the step.
+        names: The people, teams, shared channels and schedules that the route lists for the step.
         paged: The people and shared channels that the step would page now. A step without any is skipped.
         after_minutes: The time from the first page until this step, if nobody acknowledges.
     """
@@ -154,7 +154,7 @@ def _is_silent(routing: Routing, route: Route, now: datetime) -> bool:
 
 def _first_delay(route: Route) -> float:
     """Return the minutes until a route's first page."""
-    return route.take_within_minutes if route.then and not route.notify else 0
+    return route.wait_minutes[0] if route.then and not route.notify else 0
 
 
 def _title(number: int, route: Route) -> str:
@@ -166,9 +166,10 @@ def _escalation(
 ) -> Escalation:
     chain, waited = routing.chain(route, now, severity), _first_delay(route)
     steps = []
-    for names, step in zip((route.notify, *((name,) for name in route.then)), chain.steps, strict=True):
+    listed = (route.notify, *((name,) for name in route.then))
+    for names, step, wait in zip(listed, chain.steps, route.wait_minutes, strict=True):
         if names:
             steps.append(EscalationStep(names=names, paged=tuple(each.name for each in step), after_minutes=waited))
-        waited += route.take_within_minutes if step else 0
+        waited += wait if step else 0
     waits = route.mutes and route.hours is not None
     return Escalation(number=number, conditions=route.conditions, steps=tuple(steps), rounds=chain.rounds, waits=waits)

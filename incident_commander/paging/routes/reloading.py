@@ -183,7 +183,8 @@ def _entries(database: Database, file: RoutingFile | None) -> dict[str, str]:
     if file is None:
         return {}
     entries: dict[str, object] = {f"route {number}": each for number, each in enumerate(file.routes, 1)}
-    for kind, named in (("person", file.people), ("channel", file.channels), ("schedule", file.schedules)):
+    sections = (("person", file.people), ("channel", file.channels), ("schedule", file.schedules), ("team", file.teams))
+    for kind, named in sections:
         entries |= {f"{kind} {name}": each for name, each in named.items()}
     return {name: database.seal(f"routes {each!r}".encode())[:16] for name, each in entries.items()}
 

@@ -34,17 +34,22 @@ class Chain:
     Attributes:
         steps: The recipients of each step. The first step is the route's `notify`, followed by a step for each name in
             its `then`. A step is empty if it adds no recipient at this time.
-        wait: The delay between the delivery of one step's notification and the start of the next step.
+        waits: For each step, the delay between the delivery of its notification and the start of the next step.
         rounds: The number of passes through the steps, or None to repeat them until somebody acknowledges.
         waits_until: The start of the next shift, if the alert waits for it.
         is_unstaffed: Whether the route is meant for people of whom none has a channel, so that others stand in.
     """
 
     steps: tuple[Step, ...]
-    wait: timedelta
+    waits: tuple[timedelta, ...]
     rounds: int | None
     waits_until: datetime | None = None
     is_unstaffed: bool = False
+
+    @property
+    def wait(self) -> timedelta:
+        """The wait after the first step, which also applies after a handover and in the fallback."""
+        return self.waits[0]
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,12 +59,14 @@ class Recipients:
     Only each recipient's first channels are included.
 
     Attributes:
-        then: The groups to notify in turn, at intervals of `every`, until somebody acknowledges.
+        then: The groups to notify in turn, until somebody acknowledges.
+        waits: The wait before each of those groups. `every` is the wait after the first step.
     """
 
     first: tuple[str, ...]
     then: tuple[tuple[str, ...], ...] = ()
     every: timedelta = timedelta(minutes=10)
+    waits: tuple[timedelta, ...] = ()
 
 
 class Routing:
@@ -160,9 +167,10 @@ class Routing:
         shift. A person without a channel is replaced by the next step, else by the default route, else by everybody.
         """
         later = [self.recipients_of(name, now) for name in route.then]
-        shifts = {} if severity in URGENT else {name: at for name in route.notify if (at := self._gap_end(name, now))}
+        names = [member for name in route.notify for member in self._first_members(name, now)]
+        shifts = {} if severity in URGENT else {name: at for name in names if (at := self._gap_end(name, now))}
         first: list[Recipient] = []
-        for name in (each for each in route.notify if each not in shifts):
+        for name in (each for each in names if each not in shifts):
             found = self.recipients_of(name, now) or self._stand_ins(name, first, later, now)
             first += found or (each for each in self.named.values() if each.is_person and each.is_reachable)
         waits_until = None if _has_person(first) else min(shifts.values(), default=None)
@@ -170,7 +178,18 @@ class Routing:
             tuple(dict.fromkeys(first)),
             *(() if waits_until or set(step) <= set(first) else step for step in later),
         )
-        return Chain(steps, route.take_within, self._rounds(route), waits_until, self._is_unstaffed(route, now))
+        waits = tuple(timedelta(minutes=each) for each in route.wait_minutes)
+        return Chain(steps, waits, self._rounds(route), waits_until, self._is_unstaffed(route, now))
+
+    def members(self, *names: str) -> tuple[str, ...]:
+        """Return the people, schedules and channels that these names stand for, with each team replaced by its own."""
+        return self.file.members(*names) if self.file else names
+
+    def _first_members(self, name: str, now: datetime) -> Sequence[str]:
+        """Return what a name in a first step stands for. If a team reaches a person, no member needs a stand-in."""
+        members = {member: self.recipients_of(member, now) for member in self.members(name)}
+        is_staffed = any(map(_has_person, members.values()))
+        return [member for member, recipients in members.items() if recipients or not is_staffed]
 
     def _stand_ins(self, name: str, first: Sequence[Recipient], later: Sequence[Step], now: datetime) -> Step:
         """Return who is notified in place of a name in a route's first step that has no recipient."""
@@ -194,9 +213,11 @@ class Routing:
         def is_giver(step: Step) -> bool:
             return bool(giver) and tuple(each for each in step if each.is_person) == giver
 
-        steps = sorted((step for step in chain.steps if step and step != holder), key=is_giver)
+        others = [(step, wait) for step, wait in zip(chain.steps, chain.waits, strict=True) if step and step != holder]
+        others.sort(key=lambda each: is_giver(each[0]))
         reachable = tuple(each for each in holder if each.is_reachable)
-        return Chain((reachable, *steps), chain.wait, None, is_unstaffed=chain.is_unstaffed and not reachable)
+        steps, waits = zip((reachable, chain.wait), *others, strict=True)
+        return Chain(steps, waits, None, is_unstaffed=chain.is_unstaffed and not reachable)
 
     def person(self, *names: str) -> Recipient | None:
         """Return the person in the routes file who has one of these names or accounts, or None. Case is ignored."""
@@ -211,7 +232,8 @@ class Routing:
         """Return the initial channels and the escalation channels for an alert at the given time."""
         chain = self.chain(self.route_for(criteria, now), now)
         first, *then = (first_channels(step) for step in chain.steps)
-        return Recipients((*first, *self.always), tuple(step for step in then if step), chain.wait)
+        waits = (chain.wait, *(wait for step, wait in zip(then, chain.waits[1:], strict=True) if step))
+        return Recipients((*first, *self.always), tuple(step for step in then if step), chain.wait, waits[:-1])
 
     def state_at(self, now: datetime) -> Hashable:
         """Return a value that changes whenever the routes file, the active routes or the people on call change."""
@@ -233,12 +255,12 @@ class Routing:
         if repeat is None:
             # A single shared channel has nobody to escalate to, and may be a pager that escalates by itself.
             repeat = bool(route.then) or any(
-                name not in self.named or self.named[name].is_person for name in route.notify
+                name not in self.named or self.named[name].is_person for name in self.members(*route.notify)
             )
         return None if repeat is True else 1 + repeat
 
     def recipients_of(self, name: str, now: datetime) -> Step:
-        """Return the recipients for a name: a person, a shared channel, or the people on call for a schedule.
+        """Return the recipients for a name: a person, a shared channel, a team, or the people on call for a schedule.
 
         A person without a channel is left out, so that somebody else is paged at once.
         """
@@ -252,7 +274,7 @@ class Routing:
         names = [name for name, each in self.named.items() if not each.is_reachable and not each.unconnected]
         if not names or self.file is None:
             return ()
-        needed = {name for route in self.file.routes for name in (*route.notify, *route.then)}
+        needed = set(self.members(*(name for route in self.file.routes for name in (*route.notify, *route.then))))
         if on_call := self.on_call:
             turns = (turn for name in on_call.schedules for turn in on_call.turns(name, now, now + WEEK))
             needed.update(person for turn in turns for person in turn.people)
@@ -262,7 +284,9 @@ class Routing:
         return tuple(f"{name} has no channel and cannot be paged. Add one for them." for name in names)
 
     def names_of(self, name: str, now: datetime) -> Sequence[str]:
-        """Return the people on call for a schedule, or else the name itself. They may have no channel."""
+        """Return the people on call for a schedule, a team's recipients, or else the name. They may have no channel."""
+        if self.file and name in self.file.teams:
+            return tuple(dict.fromkeys(each for member in self.members(name) for each in self.names_of(member, now)))
         return (name,) if name in self.named else self.on_call.people_of(name, now) if self.on_call else ()
 
     def _directory_of(self, file: RoutingFile | None) -> Directory:

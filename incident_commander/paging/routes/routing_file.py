@@ -1,9 +1,10 @@
-"""Loads the routes file, whose people, channels, schedules and routes define who is notified of each incident."""
+"""Loads the routes file, whose people, teams, channels, schedules and routes define who is notified."""
 
 import json
 from collections import Counter
 from datetime import datetime, timedelta
 from functools import cached_property
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 from typing import Annotated, Self
 
@@ -17,6 +18,7 @@ from ...domain.hours import HoursList
 from ...domain.matchers import Matchers
 from ...domain.texts.toml_text import line_of, nearest
 from ..channels.addresses import normalised_entry
+from ..importable import Importable
 from ..matching import (
     ENVIRONMENTS,
     SERVICES,
@@ -29,6 +31,10 @@ from ..matching import (
 from ..schedules.mistakes import check_people, layer_line
 from ..schedules.model import Schedule as Schedule
 from .shadowing import shadowed_routes
+
+MIN_WAIT_MINUTES = 1
+DEFAULT_WAIT_MINUTES = 10
+MAX_WAIT_MINUTES = 24 * 60
 
 
 class RoutingError(ValueError):
@@ -47,6 +53,19 @@ def _repeats(value: object) -> object:
 
 Destinations = Annotated[tuple[Annotated[str, AfterValidator(normalised_entry)], ...], BeforeValidator(_listed)]
 """Apprise URLs, phone numbers and email addresses."""
+
+
+def _waits(value: object) -> object:
+    waits = tuple(value) if isinstance(value, list | tuple) else (value,)
+    try:
+        minutes = tuple(map(float, map(str, waits)))
+    except ValueError:
+        raise ValueError("write a number of minutes, or a list with one number for each step") from None
+    if not all(MIN_WAIT_MINUTES <= each <= MAX_WAIT_MINUTES for each in minutes):
+        raise ValueError(f"a wait must be between {MIN_WAIT_MINUTES} and {MAX_WAIT_MINUTES} minutes")
+    return minutes if isinstance(value, list | tuple) else minutes[0]
+
+
 Urls = Annotated[Destinations, Field(min_length=1)]
 Names = Annotated[tuple[str, ...], BeforeValidator(_listed)]
 
@@ -63,7 +82,7 @@ class LaterContact(Value):
         return timedelta(minutes=self.after_minutes)
 
 
-class Person(Value):
+class Person(Importable):
     """A person who is notified.
 
     Attributes:
@@ -71,12 +90,14 @@ class Person(Value):
         names: The names that schedules use for the person, such as full names, email addresses and PagerDuty IDs.
         then: Fallback contact methods for alerts of critical or high severity, such as an SMS and then a call.
         account: The name of the person's account. Its own devices and addresses are notified together with `notify`.
+        link_by_name: Whether a person without `account` has the rights of an account that has one of their names.
     """
 
     notify: Destinations
     then: tuple[LaterContact, ...] = Field(default=(), max_length=10)
     names: Names = ()
     account: str = ""
+    link_by_name: bool = Field(default=True, exclude_if=lambda links: links)
 
     @property
     def destinations(self) -> tuple[str, ...]:
@@ -84,15 +105,32 @@ class Person(Value):
         return (*self.notify, *(each for contact in self.then for each in contact.notify))
 
 
-class Route(Value):
+class Team(Importable):
+    """A name for recipients who are notified together. A list of names is short for a team with those `members`.
+
+    Attributes:
+        members: The names of people, schedules, channels and other teams.
+    """
+
+    members: Annotated[Names, Field(min_length=1)]
+
+    @model_validator(mode="before")
+    @classmethod
+    def _from_list(cls, value: object) -> object:
+        return {"members": value} if isinstance(value, str | list | tuple) else value
+
+
+class Route(Importable):
     """A rule that says who is notified of certain alerts. A condition that is not set matches every alert.
 
     Attributes:
         services: Patterns for service names, in which `*` and `?` are wildcards. `environments` uses the same syntax.
         labels: Patterns in the same syntax for any of the alert's labels, by the label's name.
         matchers: Conditions on labels in Alertmanager's syntax.
-        notify: The names of the people, channels and schedules to notify. If it is empty, nobody is notified.
+        notify: The names of the people, teams, channels and schedules to notify. If it is empty, nobody is notified.
         then: The recipients to notify next, one at a time, until somebody acknowledges the incident.
+        take_within_minutes: The wait after each step, from 1 to 1440 minutes. A list gives one wait for each step, and
+            its last number is the wait before the steps repeat.
         repeat: How many times the chain is repeated, or true to repeat it until somebody acknowledges. The default is
             true, unless the route notifies only shared channels and has no `then`.
         page_risks_outside: The working hours. A risk pages if its limit is expected before they next begin.
@@ -106,7 +144,7 @@ class Route(Value):
     hours: HoursList | None = None
     notify: Names
     then: Names = ()
-    take_within_minutes: float = Field(default=10, ge=1, le=24 * 60)
+    take_within_minutes: Annotated[float | tuple[float, ...], BeforeValidator(_waits)] = DEFAULT_WAIT_MINUTES
     repeat: Annotated[bool | int | None, BeforeValidator(_repeats)] = None
     page_risks_outside: HoursList | None = None
 
@@ -116,9 +154,10 @@ class Route(Value):
         return json.dumps([self.notify, self.then])
 
     @property
-    def take_within(self) -> timedelta:
-        """How long to wait before the next person is notified."""
-        return timedelta(minutes=self.take_within_minutes)
+    def wait_minutes(self) -> tuple[float, ...]:
+        """The wait after each step, before the next step is notified or the steps repeat."""
+        minutes = self.take_within_minutes
+        return minutes if isinstance(minutes, tuple) else (minutes,) * (1 + len(self.then))
 
     @property
     def mutes(self) -> bool:
@@ -195,6 +234,15 @@ class Route(Value):
         """Return whether a time is within the route's hours."""
         return self.hours is None or any(now in hours for hours in self.hours)
 
+    @model_validator(mode="after")
+    def _one_wait_for_each_step(self) -> Self:
+        if len(self.wait_minutes) != (steps := 1 + len(self.then)):
+            raise ValueError(
+                f"'take_within_minutes' needs one wait for each step, so its list must have a length of {steps}; "
+                "the last wait is the time before the steps repeat"
+            )
+        return self
+
 
 class RoutingFile(Value):
     """The contents of the routes file. `choosing.py` finds the routes that an alert takes."""
@@ -202,7 +250,18 @@ class RoutingFile(Value):
     people: dict[str, Person] = {}
     channels: dict[str, Urls] = {}
     schedules: dict[str, Schedule] = {}
+    teams: dict[str, Team] = Field(default={}, exclude_if=lambda teams: not teams)
     routes: tuple[Route, ...] = Field(min_length=1)
+
+    def members(self, *names: str) -> tuple[str, ...]:
+        """Return the people, schedules and channels that these names stand for, with each team replaced by its own."""
+        seen: dict[str, None] = {}
+        waiting = list(reversed(names))
+        while waiting:
+            if (name := waiting.pop()) not in seen:
+                seen[name] = None
+                waiting += reversed(self.teams[name].members) if name in self.teams else ()
+        return tuple(name for name in seen if name not in self.teams)
 
     @cached_property
     def alert_matchers(self) -> frozenset[Matcher]:
@@ -217,12 +276,15 @@ class RoutingFile(Value):
 
     @model_validator(mode="after")
     def _complete(self) -> Self:
-        known = Counter((*self.people, *self.channels, *self.schedules))
+        known = Counter((*self.people, *self.channels, *self.schedules, *self.teams))
         if (twice := _repeated(known)) is not None:
-            raise _bad_name(twice, f"{twice!r} is used twice; give each person, channel and schedule its own name")
+            raise _bad_name(
+                twice, f"{twice!r} is used twice; give each person, team, channel and schedule its own name"
+            )
         if shared := _repeated(Counter(each.account for each in self.people.values() if each.account)):
             raise _bad_name(shared, f"{shared!r} is the account of two people; link each account to one person")
         check_people(self.schedules, self.people)
+        _check_teams(self.teams, known)
         for route in self.routes:
             for name in (*route.notify, *route.then):
                 if name not in known:
@@ -250,6 +312,18 @@ def load_routing(path: Path) -> RoutingFile:
         location, said = explained(error, RoutingFile, file.content)
         line = layer_line(file.text, location) or line_of(file.text, location) or _line_with(file.text, error)
         raise file.mistake(location, said, line) from None
+
+
+def _check_teams(teams: dict[str, Team], known: Counter[str]) -> None:
+    for title, team in teams.items():
+        if (name := next((each for each in team.members if each not in known), None)) is not None:
+            hint = nearest(name, tuple(known))
+            raise _bad_name(name, f"the team {title!r} has the member {name!r}, which is not in this file{hint}")
+    try:
+        TopologicalSorter({title: team.members for title, team in teams.items()}).prepare()
+    except CycleError as error:
+        title = error.args[1][0]
+        raise _bad_name(title, f"the team {title!r} contains itself; remove it from its members' teams") from None
 
 
 def _repeated(names: Counter[str]) -> str | None:

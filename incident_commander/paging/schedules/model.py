@@ -11,6 +11,7 @@ from pydantic import AfterValidator, AwareDatetime, BeforeValidator, Field, mode
 
 from ...domain.base import Value
 from ...domain.hours import HoursList
+from ..importable import Importable
 
 MOST_LAYERS = 100
 LONGEST_TURN = timedelta(days=366)
@@ -159,7 +160,7 @@ class Layer(Value):
         return self
 
 
-class Schedule(Value):
+class Schedule(Importable):
     """An on-call schedule.
 
     Attributes:

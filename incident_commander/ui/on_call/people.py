@@ -1,4 +1,4 @@
-"""The People tab: people and shared channels, with their accounts and test pages."""
+"""The People tab: people, teams and shared channels, with their accounts and test pages."""
 
 import reflex as rx
 
@@ -22,6 +22,16 @@ def people_tab() -> rx.Component:
             for_operators(to="add overrides and send test pages"),
             name="people",
             aside=rx.el.div(reset, edit_button("Add a person", "person", style="secondary"), class_name="buttons"),
+        ),
+        panel(
+            "Teams",
+            rows(
+                OnCallState.teams,
+                lambda row: _recipient(row, "team"),
+                empty("There are no teams yet. A route can page all members of a team in one step."),
+            ),
+            name="teams",
+            aside=edit_button("Add a team", "team", style="secondary"),
         ),
         panel(
             "Shared channels",

@@ -22,7 +22,7 @@ from ...views.on_call.forms.start import START_FIELDS
 from ...views.on_call.overview import OnCallOverview, overview
 from ...views.operations import Operations
 from .route_rows import route_row
-from .rows import RecipientRow, card_of, recipient_row
+from .rows import RecipientRow, card_of, recipient_row, team_row
 from .times import in_reader_zone, schedule_zones
 
 TABS = {"schedules": "Schedules", "escalation": "Escalation", "people": "People"}
@@ -127,13 +127,14 @@ def _lists(
             for each in found.people
         ],
         "channels": [with_addresses(recipient_row(each)) for each in found.channels],
+        "teams": [team_row(each) for each in found.teams],
     }
 
 
 def _pages(routing: Routing, tab: str) -> int:
     if (file := routing.file) is None:
         return 1
-    people = max(len(file.people), len(file.channels))
+    people = max(len(file.people), len(file.channels), len(file.teams))
     listed = {"schedules": len(file.schedules), "escalation": len(file.routes), "people": people}[tab]
     return max(1, ceil(listed / PAGE_SIZE))
 

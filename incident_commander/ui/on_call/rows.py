@@ -8,12 +8,13 @@ from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from ...domain.base import Value
+from ...domain.texts.messages import some_of
 from ...domain.texts.reader_zone import local, reader_zone
 from ...paging.on_call.changes import ShiftChange
 from ...paging.schedules.model import Layer
 from ...paging.schedules.wording import people_text, period_text, turns_text
 from ...views.on_call.addresses import AddressRow
-from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview
+from ...views.on_call.overview import OnCallTurn, RecipientOverview, ScheduleOverview, TeamOverview
 from ..operator import sentence
 from .times import in_reader_zone, shift_time
 
@@ -21,6 +22,7 @@ _SOURCES = {"rotation": "Rotation", "ical": "Calendar", "pagerduty": "PagerDuty"
 _DAYS = 14
 _COLOURS = 8
 """The number of colours that on-call.css defines for people."""
+_MAX_MEMBERS_SHOWN = 4
 EVERYBODY = "*"
 """The choice in the override form that replaces everybody who is on call."""
 
@@ -141,6 +143,11 @@ def recipient_row(recipient: RecipientOverview, account: str = "", expired: Sequ
     services = (", ".join(recipient.services) or "No channel") + (f" · account: {account}" if account else "")
     problem = " ".join(f"The push device {name} has expired." for name in expired)
     return RecipientRow(name=recipient.name, services=services, problem=problem, calendar_url=recipient.calendar_url)
+
+
+def team_row(team: TeamOverview) -> RecipientRow:
+    """Convert a team to the row that the page shows."""
+    return RecipientRow(name=team.name, services=some_of(team.members, _MAX_MEMBERS_SHOWN), problem="", calendar_url="")
 
 
 def shift_row(change: ShiftChange, now: datetime) -> TurnRow:

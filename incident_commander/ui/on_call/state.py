@@ -87,6 +87,7 @@ class OnCallState(OperatorState):
     schedules: list[ScheduleCard] = []
     people: list[RecipientRow] = []
     channels: list[RecipientRow] = []
+    teams: list[RecipientRow] = []
     changes: list[ChangeRow] = []
     tests: list[TestRow] = []
     unconnected: str = ""
@@ -162,16 +163,14 @@ class OnCallState(OperatorState):
 
     @rx.event(background=True)
     async def send_test(self, form: Form) -> None:
-        """Send a test page to every channel of a recipient, which is a person or a shared channel."""
+        """Send a test page to every channel of a recipient, which is a person, a team or a shared channel."""
 
         async def change(operations: Operations, by: str, form: Form) -> str:
             name = form["name"]
             async with self:
                 self.tests = [each for each in self.tests if each.recipient != name]
-            rows = [
-                _test_row(name, service_of(each.channel.removeprefix(f"{name}: ")), each.failure)
-                for each in await operations.notifications.send_test(name, by)
-            ]
+            results = await operations.notifications.send_test(name, by)
+            rows = [_test_row(name, each.channel, each.failure) for each in results]
             async with self:
                 self.tests = [*self.tests, *rows]
             return ""
@@ -233,6 +232,9 @@ def _confirmed(state: OnCallState, form: Form) -> list[str]:
     return list(state._unconfirmed) if form["confirm"] and state.override_warnings else []
 
 
-def _test_row(recipient: str, service: str, failure: str) -> TestRow:
-    text = f"The {service} channel failed: {failure}." if failure else f"The {service} channel accepted the test page."
+def _test_row(recipient: str, channel: str, failure: str) -> TestRow:
+    owner = recipient if channel.startswith(f"{recipient}: ") else channel.partition(": ")[0]
+    service = service_of(channel.removeprefix(f"{owner}: "))
+    subject = f"The {service} channel" if owner in (recipient, channel) else f"The {service} channel of {owner}"
+    text = f"{subject} failed: {failure}." if failure else f"{subject} accepted the test page."
     return TestRow(recipient=recipient, text=text, failed=bool(failure))

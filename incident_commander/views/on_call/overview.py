@@ -83,6 +83,13 @@ class RecipientOverview(Value):
     calendar_url: str = ""
 
 
+class TeamOverview(Value):
+    """A team. Its `members` are people, schedules, shared channels and other teams."""
+
+    name: str
+    members: tuple[str, ...]
+
+
 class OverrideChange(Value):
     """A change to the overrides or to the saved routes, from the ledger."""
 
@@ -116,6 +123,7 @@ class OnCallOverview(Value):
     schedules: tuple[ScheduleOverview, ...] = ()
     people: tuple[RecipientOverview, ...] = ()
     channels: tuple[RecipientOverview, ...] = ()
+    teams: tuple[TeamOverview, ...] = Field(default=(), exclude_if=lambda teams: not teams)
     changes: tuple[OverrideChange, ...] = ()
     missing_backups: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
     next_offset: int | None = Field(default=None, exclude_if=lambda offset: offset is None)
@@ -163,8 +171,9 @@ def _with_routes(
         "schedules": tuple(_schedule(on_call, name, url(schedule=name), now) for name in schedules[part]),
         "people": tuple(_recipient(routing, name, url(person=name) if schedules else "") for name in people[part]),
         "channels": tuple(_recipient(routing, name, "") for name in channels[part]),
+        "teams": tuple(TeamOverview(name=name, members=file.teams[name].members) for name in list(file.teams)[part]),
         "missing_backups": tuple(missing_backups(Outlook(routing, now, now, now + WEEK), set(schedules[part]))),
-        "next_offset": part.stop if part.stop < max(map(len, (schedules, people, channels))) else None,
+        "next_offset": part.stop if part.stop < max(map(len, (schedules, people, channels, file.teams))) else None,
     }
     return found.updated(listed)
 

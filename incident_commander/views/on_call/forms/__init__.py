@@ -8,18 +8,21 @@ from .people import channel_form, person_form, removal_of_channel, removal_of_pe
 from .routes import import_form, keeping_form, removal_of_route, route_form
 from .schedules import layer_form, removal_of_layer, removal_of_schedule, schedule_form
 from .start import start_form
+from .teams import removal_of_team, team_form
 
 FORMS: Mapping[str, Callable[[Draft, str], Form]] = {
     "start": start_form,
     "import": import_form,
     "keep": keeping_form,
     "person": person_form,
+    "team": team_form,
     "channel": channel_form,
     "schedule": schedule_form,
     "layer": layer_form,
     "backup": backup_form,
     "route": route_form,
     "remove-person": removal_of_person,
+    "remove-team": removal_of_team,
     "remove-channel": removal_of_channel,
     "remove-schedule": removal_of_schedule,
     "remove-layer": removal_of_layer,

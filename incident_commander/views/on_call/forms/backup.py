@@ -22,6 +22,8 @@ def backup_form(draft: Draft, name: str) -> Form:
         for route in draft.routes["routes"]:
             if not offers[name] and name in route.get("notify", ()):
                 route["then"] = [backup, *route.get("then", ())]
+                if isinstance(waits := route.get("take_within_minutes"), list):
+                    waits.insert(0, waits[0])
 
     return Form(f"Make the next person the backup of {name}", [], apply)
 

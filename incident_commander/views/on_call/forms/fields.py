@@ -78,16 +78,16 @@ class Draft:
     approvers: set[str] = field(default_factory=set)
 
     def section(self, key: str) -> Document:
-        """Return the people, the channels or the schedules."""
+        """Return the people, the teams, the channels or the schedules."""
         section: Document = self.routes.setdefault(key, {})
         return section
 
     def names(self) -> list[str]:
         """Return the names that a route can notify."""
-        return [name for key in ("schedules", "people", "channels") for name in self.section(key)]
+        return [name for key in ("schedules", "teams", "people", "channels") for name in self.section(key)]
 
     def new_name(self, name: str) -> str:
-        """Return the name for a new person, channel or schedule. Raises RoutingError if it cannot be used."""
+        """Return the name for a new person, team, channel or schedule. Raises RoutingError if it cannot be used."""
         if not 1 <= len(name) <= LONGEST_NAME or set(name) & set(",+/"):
             rule = f"1 to {LONGEST_NAME} characters, and no comma, plus sign or slash"
             raise RoutingError(f"the name {name[:LONGEST_NAME]!r} is not valid; a name must have {rule}")
@@ -121,10 +121,16 @@ class Draft:
                 layer["handover"] = f"{start:%H:%M}"
 
     def remove(self, key: str, name: str) -> None:
-        """Remove a person, a channel or a schedule, and take it out of the steps of all routes."""
+        """Remove an entry, and take it out of all teams and routes. A team that has no member left is removed too."""
         del self.section(key)[name]
         for route in self.routes["routes"]:
-            set_steps(route, *([each for each in route.get(step, ()) if each != name] for step in ("notify", "then")))
+            later = ["" if each == name else each for each in route.get("then", ())]
+            set_steps(route, [each for each in route["notify"] if each != name], later)
+        teams = self.section("teams")
+        for team in teams.values():
+            team["members"] = [each for each in team["members"] if each != name]
+        while emptied := next((title for title, team in teams.items() if not team["members"]), None):
+            self.remove("teams", emptied)
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,7 +174,15 @@ def number(written: str) -> float:
 
 
 def set_steps(route: Document, first: list[str], later: list[str]) -> None:
-    """Set a route's steps. If the first step has become empty, the second one takes its place."""
-    if not first and route.get("notify", True):
-        first, later = later[:1], later[1:]
-    route.update(notify=first, then=later)
+    """Set a route's steps. If the first step has become empty, the second one takes its place.
+
+    An empty name in `later` is a step that is left out, together with its own wait if it has one.
+    """
+    steps = [first, *([name] if name else [] for name in later)]
+    kept = [place for place, step in enumerate(steps) if step]
+    if not kept or not (first or route.get("notify", True)):
+        kept.insert(0, 0)
+    route.update(notify=steps[kept[0]], then=[steps[place][0] for place in kept[1:]])
+    if isinstance(waits := route.get("take_within_minutes"), list):
+        waits = [waits[place] for place in kept]
+        route["take_within_minutes"] = waits if len(set(waits)) > 1 else waits[0]

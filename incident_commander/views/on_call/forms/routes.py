@@ -2,6 +2,7 @@
 
 from ....onboarding.routes_editor import imported
 from ....paging.routes.documents import Document
+from ....paging.routes.routing_file import DEFAULT_WAIT_MINUTES
 from .fields import Answers, Draft, Form, FormField, heading, listed, number, select, set_steps
 from .schedules import HOURS_EXAMPLE
 
@@ -23,13 +24,14 @@ def route_form(draft: Draft, subject: str) -> Form:
         for place, name in enumerate((*route.get("then", ()), "", ""), 2)
     ]
     repeat = "true" if route.get("repeat") is True else str(int(route["repeat"])) if "repeat" in route else ""
-    wait = str(route.get("take_within_minutes", 10))
+    wait, *later_waits = _wait_fields(route, len(later))
     fields = [
         *(() if is_last else _conditions(route, subject or str(len(routes)), len(routes) - bool(subject))),
         heading("Who is paged?"),
-        *first,
-        *later,
-        FormField(name="take_within_minutes", label="Minutes between steps", kind="number", value=wait),
+        *first[:-1],
+        first[-1].updated({"wide": len(first) % 2 == 1}),  # so that each later step shares a row with its wait
+        *(field for pair in zip(later, later_waits, strict=True) for field in pair),
+        wait,
         select("repeat", "Repeat the steps", repeat, ({repeat: f"{repeat} times"} | _REPEATS).items()),
         FormField(
             name="page_risks_outside",
@@ -41,11 +43,14 @@ def route_form(draft: Draft, subject: str) -> Form:
     ]
 
     def apply(answers: Answers) -> None:
-        answers.copy_to(route, services=listed, environments=listed, matchers=str, take_within_minutes=number)
+        answers.copy_to(route, services=listed, environments=listed, matchers=str)
         answers.copy_to(route, severities=lambda written: listed(written.lower()), hours=lambda h: listed(h, ";"))
         answers.copy_to(route, repeat=lambda times: times == "true" or number(times))
         answers.copy_to(route, page_risks_outside=lambda hours: listed(hours, ";"))
-        set_steps(route, *([answers[each.name] for each in step if answers[each.name]] for step in (first, later)))
+        usual = answers[wait.name] or str(DEFAULT_WAIT_MINUTES)
+        route["take_within_minutes"] = [number(answers[each.name] or usual) for each in (wait, *later_waits)]
+        first_names = [answers[each.name] for each in first if answers[each.name]]
+        set_steps(route, first_names, [answers[each.name] for each in later])
         if not is_last:
             if subject:
                 del routes[int(subject) - 1]
@@ -72,6 +77,25 @@ def import_form(draft: Draft, _: str) -> Form:
 def keeping_form(_draft: Draft, _subject: str) -> Form:
     """Return the change that saves the routes as they are, which ends the warning that they may be out of date."""
     return Form("Keep these routes", [], lambda _: None)
+
+
+def _wait_fields(route: Document, later_steps: int) -> list[FormField]:
+    """Return the field for the usual wait, which follows the first step, and a field for each later step's own wait."""
+    minutes = route.get("take_within_minutes", DEFAULT_WAIT_MINUTES)
+    usual, *others = minutes if isinstance(minutes, list) else [minutes]
+    own = {step: str(wait) for step, wait in enumerate(others, 2) if wait != usual}
+    return [
+        FormField(name="take_within_minutes", label="Minutes between steps", kind="number", value=str(usual)),
+        *(
+            FormField(
+                name=f"wait-{step}",
+                label=f"Minutes after step {step}, if different",
+                kind="number",
+                value=own.get(step, ""),
+            )
+            for step in range(2, later_steps + 2)
+        ),
+    ]
 
 
 def _conditions(route: Document, position: str, positions: int) -> list[FormField]:

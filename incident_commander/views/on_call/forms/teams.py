@@ -1,0 +1,42 @@
+"""The forms for teams."""
+
+from ....paging.routes.documents import Document
+from ....paging.routes.routing_file import RoutingError
+from .fields import Answers, Draft, Form, FormField
+
+
+def team_form(draft: Draft, name: str) -> Form:
+    """Return the form for a team's name and members."""
+    team: Document = draft.section("teams")[name] if name else {"members": []}
+    label = "Members, one on each line. People, schedules, shared channels and other teams can be members."
+    fields = [
+        FormField(name="name", label="Name", value=name, required=True, wide=True),
+        FormField(name="members", label=label, kind="lines", value="\n".join(team["members"]), required=True),
+    ]
+
+    def apply(answers: Answers) -> None:
+        known = {each.casefold(): each for each in draft.names()} | {each: each for each in draft.names()}
+        typed = filter(None, map(str.strip, answers["members"].splitlines()))
+        team["members"] = list(dict.fromkeys(known.get(each) or known.get(each.casefold(), each) for each in typed))
+        if not team["members"]:
+            raise RoutingError("a team needs a member; add one, or remove the team")
+        if not name:
+            draft.section("teams")[draft.new_name(answers["name"])] = team
+        elif "name" in answers.changed:
+            _rename(draft, name, answers["name"])
+
+    return Form(f"Edit {name}" if name else "Add a team", fields, apply, is_removable=bool(name))
+
+
+def removal_of_team(draft: Draft, name: str) -> Form:
+    """Return the change that removes a team, also from routes. Its members remain."""
+    return Form(f"Remove {name}", [], lambda _: draft.remove("teams", name))
+
+
+def _rename(draft: Draft, old: str, new: str) -> None:
+    teams = draft.section("teams")
+    team = teams.pop(old)
+    teams[draft.new_name(new)] = team
+    for entry in (*draft.routes["routes"], *teams.values()):
+        for key in entry.keys() & {"notify", "then", "members"}:
+            entry[key] = [new if each == old else each for each in entry[key]]
