@@ -1,0 +1,97 @@
+"""Converts escalations to the steps, waits and repeats of a route."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from datetime import timedelta
+from itertools import pairwise
+
+from ....paging.routes.documents import Document
+from ....paging.routes.routing_file import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES
+from ..model import Escalation, Finding, Target
+from .merging import Merge
+from .targets import Targets
+
+_MINUTE = timedelta(minutes=1)
+_CHECK_STEPS = "Check the steps of its routes on the Escalation tab of the On call page."
+
+
+@dataclass(frozen=True, slots=True)
+class Timeline:
+    """Who is paged at which time. A timeline without steps pages nobody.
+
+    Attributes:
+        steps: The targets by the minutes since the alert, in order. The first step is at 0.
+    """
+
+    steps: Mapping[float, tuple[Target, ...]] = field(default_factory=dict)
+    repeats: int = 0
+    repeats_after_minutes: float | None = None
+
+
+def combined(timelines: Iterable[Timeline]) -> Timeline:
+    """Return a timeline that pages everybody in these timelines, each at their own time."""
+    distinct = list({id(each): each for each in timelines if each.steps}.values())
+    if len(distinct) == 1:
+        return distinct[0]
+    steps: defaultdict[float, dict[Target, None]] = defaultdict(dict)
+    for minutes, targets in (step for each in distinct for step in each.steps.items()):
+        steps[minutes].update(dict.fromkeys(targets))
+    return Timeline(
+        {minutes: tuple(steps[minutes]) for minutes in sorted(steps)},
+        max((each.repeats for each in distinct), default=0),
+        min((each.repeats_after_minutes for each in distinct if each.repeats_after_minutes is not None), default=None),
+    )
+
+
+def timeline_of(merge: Merge, escalation: Escalation, targets: Targets) -> Timeline | None:
+    """Return an escalation's timeline, or None if it is meant to page somebody and nobody is left in it."""
+
+    def report(problem: str, *, affects_paging: bool = True) -> None:
+        subject = escalation.name
+        merge.findings.append(
+            Finding(
+                kind="escalation", subject=subject, problem=problem, advice=_CHECK_STEPS, affects_paging=affects_paging
+            )
+        )
+
+    steps: defaultdict[float, list[Target]] = defaultdict(list)
+    for step in sorted(escalation.steps, key=lambda each: each.after):
+        present = [each for each in step.targets if targets.names(each)]
+        if len(present) < len(step.targets):
+            report("A step pages a person, team or schedule that was deleted or is empty. That target was left out.")
+        if present:
+            steps[step.after / _MINUTE] += present
+    if not steps:
+        return Timeline() if escalation.is_complete and not escalation.steps else None
+    if (first := min(steps)) > 0:
+        report(f"Its first page is sent at once, instead of at minute {first:g}.", affects_paging=False)
+    times = [0, *list(steps)[1:]]
+    if any(later - earlier > MAX_WAIT_MINUTES for earlier, later in pairwise(times)):
+        report("A wait of more than 24 hours was shortened to 24 hours.", affects_paging=False)
+    repeats = max(escalation.repeats, 0)
+    repeats_after = escalation.repeats_after / _MINUTE if repeats and escalation.repeats_after is not None else None
+    return Timeline(dict(zip(times, map(tuple, steps.values()), strict=True)), repeats, repeats_after)
+
+
+def steps_of(timeline: Timeline, targets: Targets) -> Document:
+    """Return the keys of a route that say who is paged, and when."""
+    if not timeline.steps:
+        return {"notify": []}
+    first, *later = timeline.steps.values()
+    if any(each.kind in ("schedule", "next_on_call") for each in first):
+        notify = [targets.one_name(first)]  # in a team, a schedule with a gap needs no stand-in if others are paged
+    else:
+        notify = list(dict.fromkeys(name for each in first for name in targets.names(each)))
+    waits = [end - start for start, end in pairwise(timeline.steps)]
+    if timeline.repeats_after_minutes is None:
+        waits.append(waits[-1] if waits else DEFAULT_WAIT_MINUTES)
+    else:
+        waits.append(timeline.repeats_after_minutes)
+    waits = [min(max(round(each, 2), MIN_WAIT_MINUTES), MAX_WAIT_MINUTES) for each in waits]
+    return {
+        "notify": notify,
+        "then": [targets.one_name(step) for step in later],
+        "take_within_minutes": waits if len(set(waits)) > 1 else waits[0],
+        "repeat": timeline.repeats,
+    }

@@ -1,0 +1,164 @@
+"""Converts people, with their other names and the order in which their contacts are paged."""
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from contextlib import suppress
+from datetime import timedelta
+from itertools import pairwise
+
+from ....domain.texts.messages import some_of
+from ....paging.channels.addresses import BadAddress, checked_address
+from ....paging.routes.documents import Document
+from ....paging.routes.routing_file import MAX_WAIT_MINUTES
+from ..model import Finding, Person
+from .merging import MAX_NAMED, ORIGIN, Merge, folded, names_of, readable
+from .recognition import addresses_of, recognised
+
+MAX_LATER_CONTACTS = 10
+"""How many entries a person's `then` list can have."""
+MAX_ALIAS_LENGTH = 254
+"""The length of the longest email address."""
+
+_EDIT_THEM = "Edit them on the People tab of the On call page."
+_REMARKS = {
+    "push": (
+        "Push notifications to the app of {tool} cannot be imported, so another contact is paged at once for {names}.",
+        "Invite them, so that they can turn on push notifications on their Account page.",
+        False,
+    ),
+    "email": ("Only an email address is known for {names}. An email may not wake anybody.", _EDIT_THEM, True),
+    "nothing": ("No phone number or email address is known for {names}, so they cannot be paged.", _EDIT_THEM, True),
+    "invalid": ("A phone number or an email address is not valid, and was left out for {names}.", _EDIT_THEM, True),
+    "long": (f"Only the first {MAX_LATER_CONTACTS + 1} notifications were imported for {{names}}.", _EDIT_THEM, False),
+    "kept": (
+        "The channels that are saved here were kept for {names}. Their contacts in {tool} may differ.",
+        "Check their channels on the People tab of the On call page.",
+        False,
+    ),
+    "aliases": (
+        "Some other names were not added for {names}, because a name can give a person the rights of an account.",
+        "If a calendar or Slack uses such a name, add it to the right person on the People tab of the On call page.",
+        False,
+    ),
+    "new": (
+        "No account was created or linked for {names}. They can be paged and can acknowledge without one.",
+        "To let them sign in, choose or invite an account for each of them on the People tab of the On call page.",
+        False,
+    ),
+}
+"""For each remark that is made once for everybody concerned: its problem, its advice, and whether it affects paging."""
+
+_Remarks = defaultdict[str, list[str]]
+
+
+def merge_people(merge: Merge, people: Sequence[Person], accounts: Sequence[str]) -> dict[str, str]:
+    """Add the people who are not in the routes yet, and return everybody's name by their ID in the old tool."""
+    section, known = merge.section("people"), recognised(merge, people)
+    taken = {folded(each) for name, person in section.items() for each in names_of(name, person)}
+    names = {
+        each.id: known.get(each.id) or merge.new_name(each.name, readable(each.email.partition("@")[0]) or "Person")
+        for each in people
+    }
+    taken.update(map(folded, (*names.values(), *accounts)))
+    uses = Counter(key for each in people for key in {folded(alias) for alias in _aliases(each)})
+    taken.update(key for key, count in uses.items() if count > 1)
+    remarks: _Remarks = defaultdict(list)
+    for person in people:
+        name = names[person.id]
+        if person.id in known:
+            _update(merge, person, name, remarks)
+        else:
+            aliases = [each for each in _aliases(person) if folded(each) not in taken]
+            _add(merge, person, name, aliases, remarks)
+        if not set(map(folded, _logins(person))) <= set(map(folded, names_of(name, section[name]))):
+            remarks["aliases"].append(name)
+    merge.findings += (_finding(merge.tool, key, remarks[key]) for key in _REMARKS if remarks[key])
+    return names
+
+
+def _add(merge: Merge, person: Person, name: str, aliases: list[str], remarks: _Remarks) -> None:
+    entry = {"names": aliases, "link_by_name": False, ORIGIN: merge.origin("person", person.id)}
+    merge.section("people")[name] = entry | _contacts(person, name, remarks)
+    remarks["new"].append(name)
+    if name != readable(person.name):
+        problem = f"This person is called {name} here, because their name is already in use or is not valid."
+        advice = "Check that they are not listed twice on the People tab of the On call page."
+        merge.findings.append(
+            Finding(kind="person", subject=person.name, problem=problem, advice=advice, affects_paging=False)
+        )
+
+
+def _update(merge: Merge, person: Person, name: str, remarks: _Remarks) -> None:
+    """Remember where an existing person came from. They keep their channels, their other names and their account."""
+    entry = merge.section("people")[name]
+    if ORIGIN not in entry or entry[ORIGIN].startswith(merge.origin("person", "")):
+        entry[ORIGIN] = merge.origin("person", person.id)
+    if not (entry.get("notify") or entry.get("then") or entry.get("account")):
+        entry.update(_contacts(person, name, remarks))
+        if entry["notify"]:
+            merge.overwrites.append(f"{name} has no channel, and would get their contacts from {merge.tool}.")
+        return
+    if not addresses_of(_contacts(person, name, defaultdict(list))) <= addresses_of(entry):
+        remarks["kept"].append(name)
+
+
+def _contacts(person: Person, name: str, remarks: _Remarks) -> Document:
+    """Return a person's `notify` and `then`. The first contact is paged at once, and the others keep their times."""
+    timed = _timed_addresses(person, name, remarks)
+    if all("@" in address for _, address in timed):
+        remarks["email" if timed else "nothing"].append(name)
+    groups: dict[float, dict[str, None]] = {}
+    for minutes, address in timed:
+        groups.setdefault(minutes if minutes > timed[0][0] else 0, {})[address] = None
+    later = [
+        {"after_minutes": min(round(minutes - before, 2), MAX_WAIT_MINUTES), "notify": list(groups[minutes])}
+        for before, minutes in pairwise(groups)
+    ]
+    if len(later) > MAX_LATER_CONTACTS:
+        remarks["long"].append(name)
+    return {"notify": list(groups.get(0, ())), "then": later[:MAX_LATER_CONTACTS]}
+
+
+def _timed_addresses(person: Person, name: str, remarks: _Remarks) -> list[tuple[float, str]]:
+    """Return a person's addresses with their times in minutes. The first phone number takes the place of a push."""
+    timed: list[tuple[float, str]] = []
+    pushed_at: list[float] = []
+    for contact in sorted(person.contacts, key=lambda each: each.after):
+        minutes = contact.after / timedelta(minutes=1)
+        if contact.method == "push":
+            pushed_at.append(minutes)
+            continue
+        try:
+            timed.append((minutes, checked_address(contact.method, contact.address)))
+        except BadAddress:
+            remarks["invalid"].append(name)
+    phone = next((place for place, (_, address) in enumerate(timed) if "@" not in address), None)
+    if pushed_at:
+        remarks["push"].append(name)
+    if pushed_at and phone is not None:
+        timed[phone] = (min(pushed_at[0], timed[phone][0]), timed[phone][1])
+    if not timed:
+        with suppress(BadAddress):  # the report says that this person cannot be paged
+            timed.append((0, checked_address("email", person.email)))
+    return sorted(timed, key=lambda each: each[0])
+
+
+def _logins(person: Person) -> list[str]:
+    return [each for each in (person.email, *person.aliases) if each]
+
+
+def _aliases(person: Person) -> list[str]:
+    names = dict.fromkeys(each.strip() for each in (*_logins(person), person.name))
+    return [each for each in names if 0 < len(each) <= MAX_ALIAS_LENGTH and each.isprintable() and "://" not in each]
+
+
+def _finding(tool: str, remark: str, names: list[str]) -> Finding:
+    problem, advice, affects_paging = _REMARKS[remark]
+    names = list(dict.fromkeys(names))
+    return Finding(
+        kind="person",
+        subject=names[0] if len(names) == 1 else f"{len(names):,} people",
+        problem=problem.format(tool=tool, names=some_of(names, len(names) if affects_paging else MAX_NAMED)),
+        advice=advice,
+        affects_paging=affects_paging,
+    )

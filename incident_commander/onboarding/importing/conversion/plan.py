@@ -1,0 +1,97 @@
+"""Merges an organisation from another on-call tool into the routes. Nothing is saved, fetched or sent."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from ....domain.override import Override
+from ....paging.routes.documents import PLACEHOLDER, Document, document_of, routes_of, with_urls
+from ....paging.routes.routing_file import RoutingError
+from ..model import Finding, Organisation, Target
+from .escalations import Timeline, steps_of
+from .merging import Merge
+from .people import merge_people
+from .route_order import merge_routes
+from .rules import Rules
+from .targets import Targets
+
+_HIDDEN_URL = "https://saved.invalid/"
+"""What precedes a placeholder while a document is validated, because a calendar's address must be a URL."""
+
+
+@dataclass(frozen=True, slots=True)
+class ImportPlan:
+    """The result of an import, if it is saved.
+
+    Attributes:
+        routes: The merged and valid routes. The placeholders of the present routes are unchanged.
+        findings: Everything that could not be read or converted exactly.
+        people: The name of each person in `routes`, by their ID in the old tool. `schedules` is the same for schedules.
+        overwrites: A sentence for each existing entry that would be changed or removed, or that would lose alerts.
+    """
+
+    routes: Document
+    overrides: tuple[Override, ...]
+    findings: tuple[Finding, ...]
+    people: Mapping[str, str]
+    schedules: Mapping[str, str]
+    overwrites: tuple[str, ...]
+
+
+def plan_import(
+    organisation: Organisation, current: Document | None, now: datetime, accounts: Sequence[str] = ()
+) -> ImportPlan:
+    """Return the routes with the organisation merged into them, and what to report about that.
+
+    Args:
+        current: The editor's document, with placeholders for URLs. It is not changed.
+        accounts: The names of the accounts, so that no imported person is mistaken for the owner of one.
+
+    Raises:
+        RoutingError: The organisation has nobody who could be paged.
+    """
+    if not organisation.people:
+        raise RoutingError(f"{organisation.tool} returned no users; check that the API key may read them")
+    merge = Merge(organisation.tool, _validated(current) if current else {}, accounts)
+    people = merge_people(merge, list({each.id: each for each in organisation.people}.values()), accounts)
+    targets = Targets(merge, organisation, people, now)
+    rules = Rules(merge, organisation, targets)
+    stand_in = rules.usual or _anybody(merge, people, targets)
+    merge_routes(merge, rules.routes(stand_in), lambda: steps_of(stand_in, targets) | {"repeat": True})
+    targets.remove_unused_step_teams()
+    return ImportPlan(
+        routes=_validated(merge.document),
+        overrides=tuple(targets.overrides),
+        findings=tuple(dict.fromkeys((*organisation.findings, *merge.findings, *_general_findings(organisation)))),
+        people=people,
+        schedules=targets.schedules,
+        overwrites=tuple(dict.fromkeys(merge.overwrites)),
+    )
+
+
+def _anybody(merge: Merge, people: Mapping[str, str], targets: Targets) -> Timeline:
+    """Return a timeline with the first schedule, or else with the first person who has a channel."""
+    if targets.schedules:
+        return Timeline({0: (Target(kind="schedule", id=next(iter(targets.schedules))),)})
+    reachable = (old_id for old_id, name in people.items() if merge.section("people")[name]["notify"])
+    return Timeline({0: (Target(kind="person", id=next(reachable, next(iter(people)))),)})
+
+
+def _general_findings(organisation: Organisation) -> list[Finding]:
+    problem = (
+        "Routes ignore letter case and accept common synonyms. Low-severity alerts notify nobody, and medium-severity "
+        "alerts notify only the first step. If nobody is on call in a route's only step, everybody is paged."
+    )
+    advice = "Check the routes of your most important alerts on the Escalation tab of the On call page."
+    finding = Finding(kind="rule", subject="All rules", problem=problem, advice=advice, affects_paging=False)
+    return [finding] if organisation.rules else []
+
+
+def _validated(document: Document) -> Document:
+    """Return a validated copy of a document with placeholders, in the form in which the editor returns it."""
+
+    def as_url(url: str, _key: str) -> str:
+        return _HIDDEN_URL + url if url.startswith(PLACEHOLDER) else url
+
+    valid = document_of(routes_of(with_urls(document, as_url)))
+    return with_urls(valid, lambda url, _: url.removeprefix(_HIDDEN_URL))

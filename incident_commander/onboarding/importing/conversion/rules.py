@@ -1,0 +1,91 @@
+"""Converts rules to routes. A rule that is not understood never becomes a mute or a narrower route."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+
+from ....paging.routes.documents import Document
+from ..model import Finding, Organisation, Rule
+from .conditions import conditions_of, expressible
+from .escalations import Timeline, steps_of, timeline_of
+from .merging import ORIGIN, Merge
+from .targets import Targets
+from .widening import Routed, widened
+
+_CHECK_ROUTE = "Check its route on the Escalation tab of the On call page."
+_ADD_CONDITIONS = "On the Escalation tab of the On call page, add matchers for the labels that your alerts have."
+
+
+class Rules:
+    """Converts the rules of an organisation.
+
+    Attributes:
+        usual: The escalation that most rules use. It is paged if it is not known who should be.
+    """
+
+    def __init__(self, merge: Merge, organisation: Organisation, targets: Targets) -> None:
+        self._merge = merge
+        self._targets = targets
+        self._rules = [expressible(each) for each in organisation.rules]
+        used = Counter(each.escalation for each in self._rules)
+        self._timelines: Mapping[str | None, Timeline | None] = {None: Timeline()} | {
+            each.id: timeline_of(merge, each, targets) for each in organisation.escalations if each.id in used
+        }
+        candidates = (self._timelines.get(old_id) for old_id, _ in used.most_common())
+        self.usual = next((each for each in candidates if each and each.steps), None)
+        for each in (each for each in organisation.escalations if each.id not in used):
+            problem = "The escalation was not imported, because no routing rule uses it."
+            advice = "If alerts are sent to it directly, add a route for them on the On call page."
+            merge.findings.append(Finding(kind="escalation", subject=each.name, problem=problem, advice=advice))
+
+    def routes(self, stand_in: Timeline) -> list[Document]:
+        """Return the routes. Only the last one can have no conditions, and it is then no mute.
+
+        Args:
+            stand_in: Who is paged for a rule whose escalation has nobody left.
+        """
+        routes: list[Document] = []
+        for routed in widened(list(self._routed(stand_in))):
+            conditions = conditions_of(routed.rule, mutes=not routed.timeline.steps)
+            if conditions or routed.timeline.steps:
+                routes.append(conditions | steps_of(routed.timeline, self._targets) | {ORIGIN: self._merge.tool})
+            else:
+                problem = "The rule notifies nobody of all remaining alerts. Here, the last route pages for them."
+                self._report(routed.rule, problem, "Add a route that notifies nobody for the alerts that may be muted.")
+            if not conditions:
+                break
+        return routes
+
+    def _routed(self, stand_in: Timeline) -> Iterator[Routed]:
+        for rule in self._rules:
+            timeline = self._timelines.get(rule.escalation)
+            if timeline is None:
+                timeline = stand_in
+                names = ", ".join(name for each in stand_in.steps[0] for name in self._targets.names(each))
+                problem = f"The rule's escalation is missing or has nobody to page, so its route pages {names}."
+                self._report(rule, problem, "Choose its steps on the Escalation tab of the On call page.")
+            self._report_differences(rule, mutes=not timeline.steps)
+            if timeline.steps or not rule.unknown_conditions:
+                yield Routed(rule, timeline)
+
+    def _report_differences(self, rule: Rule, *, mutes: bool) -> None:
+        if unknown := "; ".join(rule.unknown_conditions):
+            effect = (
+                "The rule notifies nobody, so it was left out, and its alerts page by the following routes."
+                if mutes
+                else "The rule now matches more alerts, which also page the people of the later rules that may apply."
+            )
+            self._report(rule, f"These conditions could not be converted: {unknown}. {effect}", _ADD_CONDITIONS)
+        elif mutes and rule.windows:
+            problem = "The rule mutes alerts at certain hours. Here, alerts that still fire afterwards page somebody."
+            self._report(rule, problem, _CHECK_ROUTE, affects_paging=False)
+        elif mutes and rule.conditions:
+            problem = "The rule mutes alerts. Here, it also applies to synonyms, such as env=prod for env=production."
+            self._report(rule, problem, _CHECK_ROUTE, affects_paging=False)
+        if not mutes and "low" in (rule.severities or ()):
+            problem = "The rule pages for low-severity alerts. Here, those alerts notify nobody."
+            self._report(rule, problem, "Give the alerts that must page a higher severity.")
+
+    def _report(self, rule: Rule, problem: str, advice: str, *, affects_paging: bool = True) -> None:
+        self._merge.findings.append(
+            Finding(kind="rule", subject=rule.name, problem=problem, advice=advice, affects_paging=affects_paging)
+        )
