@@ -59,7 +59,12 @@ def _needing_stored_state(routing: Routing) -> list[str]:
     if routing.file is None:
         return []
     linked = (name for name, each in routing.file.people.items() if each.account)
-    return [*routing.file.schedules, *routing.file.teams, *linked, *(name for name, each in routing.named.items() if each.addresses)]
+    return [
+        *routing.file.schedules,
+        *routing.file.teams,
+        *linked,
+        *(name for name, each in routing.named.items() if each.addresses),
+    ]
 
 
 async def _record(settings: Settings, routing: Routing, results: Sequence[Tested]) -> None:

@@ -140,7 +140,8 @@ def test_existing_entries_are_kept_and_the_plan_says_which_route_loses_alerts():
     assert plan.routes["schedules"]["primary"] == current["schedules"]["primary"]
     assert [each["notify"] for each in plan.routes["routes"]] == [["primary"], ["Primary 2"], ["a.lopez"]]
     assert plan.overwrites == (
-        "Route 2 (all other alerts), which notifies a.lopez, would no longer get the alerts that match an imported route.",
+        "Route 2 (all other alerts), which notifies a.lopez, "
+        "would no longer get the alerts that match an imported route.",
     )
 
 

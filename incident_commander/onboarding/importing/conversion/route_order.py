@@ -73,6 +73,6 @@ def _precedence(route: Route) -> Finding:
     return Finding(
         kind="rule",
         subject=route.conditions,
-        problem="This existing route comes before the imported routes, so the alerts that it matches do not reach them.",
+        problem="This existing route comes before the imported routes, so its alerts do not reach them.",
         advice="If the imported routes should apply, move or remove it on the Escalation tab of the On call page.",
     )
