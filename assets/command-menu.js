@@ -3,6 +3,7 @@ import { Fragment, createElement as h, useEffect, useRef, useState } from "react
 import { useNavigate } from "react-router";
 
 const BUTTONS = {
+  "Declare an incident": ".page-title .declare",
   "Run a demo incident": ".demo-button button",
   "Stop or allow all actions": ".bar .stop",
   "Switch between light and dark": ".bar .theme",

@@ -11,7 +11,8 @@ from .reason import reason_of
 LONGEST_QUIET = timedelta(days=366)
 
 
-def _one_line(written: str) -> str:
+def single_line(written: str) -> str:
+    """Return a text as one line. Raises ValueError if it has control characters."""
     return plain_text(" ".join(written.split()))
 
 
@@ -36,7 +37,7 @@ def _ahead(moment: datetime) -> datetime:
     return moment
 
 
-Line = Annotated[str, StringConstraints(max_length=300), AfterValidator(_one_line)]
+Line = Annotated[str, StringConstraints(max_length=300), AfterValidator(single_line)]
 Name = Annotated[Line, AfterValidator(filled)]
 Reason = Annotated[str, AfterValidator(reason_of)]
 Ahead = Annotated[UtcDatetime, AfterValidator(_ahead)]

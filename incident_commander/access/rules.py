@@ -8,12 +8,16 @@ from ..domain.base import Value
 from ..domain.files.toml import read_toml
 from .rights import Right
 
+Over = Literal["all", "any", "incident", "both incidents", "target", "service", "silence", "risk", "kill switch"]
+
 
 class Rule(Value):
     """One rule of rights.toml. The comment at the top of that file explains the values."""
 
     needs: Right | Literal["nothing", "account", "sender", "signature", "link"]
-    over: Literal["all", "any", "incident", "both incidents", "target", "silence", "risk", "kill switch"] = "all"
+    over: Literal["all", "any", "incident", "both incidents", "target", "service", "silence", "risk", "kill switch"] = (
+        "all"
+    )
     limited: bool = False
     may_quote_diffs: bool = False
     routes: tuple[str, ...] = ()

@@ -15,7 +15,7 @@ from ..domain.base import IncidentId
 from ..domain.incident import Incident
 from ..paging.decisions.due_pages import PagingPlan
 from ..paging.decisions.histories import standing
-from ..paging.decisions.teams import WHOLE_INCIDENT, Responder, Share, foreign_alerts, share_in
+from ..paging.decisions.teams import Responder, Share, foreign_alerts, share_in
 from ..paging.decisions.upcoming import upcoming_page
 from ..paging.incident_text import page_of
 from ..paging.links import PATH, BadLink
@@ -127,7 +127,8 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
 
 def _share(paging: PagingPlan, responder: Responder, *, all_teams: bool) -> Share:
     """Return what a button acknowledges. An earlier card may offer all teams to somebody who is no longer entitled."""
-    return WHOLE_INCIDENT if all_teams and not foreign_alerts(paging, responder) else share_in(paging, responder)
+    own = share_in(paging, responder)
+    return Share(answers=own.answers) if all_teams and not foreign_alerts(paging, responder) else own
 
 
 async def _to_approve(

@@ -15,6 +15,7 @@ from .alerts import alerts_router
 from .approvals import approvals_router
 from .assignment import taking_router
 from .controls import controls_router
+from .declaring import declaring_router
 from .guards.accounts import accounts_router
 from .guards.devices import devices_router
 from .guards.gate import RequestGate
@@ -87,6 +88,7 @@ def build_api(services: ApiServices) -> FastAPI:
         practice_router(services, permission),
         incidents_router(services),
         taking_router(services),
+        declaring_router(services),
         people_router(services),
         postmortems_router(services.database, status),
         status_page_router(services.database, status),

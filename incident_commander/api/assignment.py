@@ -1,5 +1,6 @@
 """Routes to assign an incident to a person, to hand it over and to unassign it."""
 
+from dataclasses import replace
 from typing import Annotated
 
 from fastapi import APIRouter, Request
@@ -72,12 +73,14 @@ class TakeAsked(_ShareAsked):
 class Taken(BaseModel):
     """The person that an incident is assigned to. The name is empty if the incident is unassigned.
 
-    `still_paging` lists the people, channels and schedules of other teams that are still being paged.
+    `still_paging` lists the people, channels and schedules of other teams that are still being paged. `answered` is
+    set if you were added as a responder, so that your acknowledgement only answered that request.
     """
 
     incident_id: str
     taken_by: str
     still_paging: list[str] = Field(default=[], exclude_if=lambda services: not services)
+    answered: bool = Field(default=False, exclude_if=lambda answered: not answered)
 
 
 def taking_router(services: ApiServices) -> APIRouter:
@@ -98,6 +101,8 @@ def taking_router(services: ApiServices) -> APIRouter:
         within = {True: None, False: (), None: operator.rights.within("respond")}[all_teams]
         channels = routing.channels_of(name) if all_teams is False or (is_person and not all_teams) else ()
         found = await share_of(database, routing, incident_id, Responder(name, channels, within))
+        personal = await share_of(database, routing, incident_id, Responder.person(routing, name))
+        found = replace(found, answers=personal.answers, only_answers=personal.only_answers and not all_teams)
         entitlement = entitlement_of(services, operator)
         if all_teams:
             await entitlement.to_take(incident_id, found)
@@ -120,6 +125,9 @@ def taking_router(services: ApiServices) -> APIRouter:
             await assign(database, routing, key, by, operator.name, asked.reason, share=own)
         except UnknownPerson as error:
             raise Refused(422, "by", by, str(error), _CHOOSE_ANOTHER) from error
+        if own.only_answers and by == operator.name:
+            async with database.read() as unit:
+                return Taken(incident_id=key, taken_by=(await unit.incidents.get(key)).taken_by, answered=True)
         return Taken(incident_id=incident_id, taken_by=by, still_paging=list(own.others))
 
     @router.post(

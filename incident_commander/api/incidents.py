@@ -16,11 +16,13 @@ from ..domain.labels import CauseLabel
 from ..domain.model_investigation import ModelInvestigation
 from ..domain.model_opinion import ModelOpinion
 from ..domain.record import IncidentRecord, grouping_reasons
+from ..domain.responders import ResponderRequest
 from ..domain.texts.missing_data import missing_data
 from ..domain.texts.model_texts import disagreement_text, headline_text, opinion_text
 from ..domain.texts.titles import diagnosis_title
 from ..store import EndpointReport
 from ..store.model_opinions import readable_opinions
+from ..store.responders import requests_of
 from ..store.search.finding import LONGEST_SEARCH
 from ..views.limited import diagnosis_within, events_within, record_within
 from ..views.model.opinion import OpinionView
@@ -99,6 +101,7 @@ class IncidentDetail(BaseModel):
         model_headline: The model's conclusion and its confidence, if the agents found no cause.
         model_disagreement: The agents' cause and the model's conclusion, if they disagree.
         model_opinion: The model's conclusion, whether it is the incident's answer, and what the built-in checks say.
+        responders: The people who were added as responders, and whether they have answered.
     """
 
     incident: Incident
@@ -117,6 +120,7 @@ class IncidentDetail(BaseModel):
     model_headline: str = ""
     model_disagreement: str = ""
     model_opinion: OpinionView | None = None
+    responders: tuple[ResponderRequest, ...] = ()
 
 
 class Timeline(BaseModel):
@@ -188,6 +192,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
             alerts = await unit.alerts.stored_of_incident(key)
             counts = (await unit.alerts.counts([key]))[key]
             certificates = await unit.certificates.of_incident(key)
+            requests = await requests_of(unit, key)
             events = await unit.ledger.of_incident(key)
         reasons, record = grouping_reasons(events), IncidentRecord(found, tuple(events))
         within = request.user.rights.within("read")
@@ -204,6 +209,7 @@ def incidents_router(services: ApiServices) -> APIRouter:
                 for stored in alerts
             ),
             certificates=tuple(CertificateFile(certificate=one, plan=plan) for one, plan in certificates),
+            responders=tuple(requests.values()),
             timeline_url=f"/api/incidents/{key}/timeline",
             taken_by=found.taken_by,
             diagnosis=record.diagnosis and diagnosis_within(record.diagnosis, within),

@@ -1,7 +1,8 @@
-"""The endpoints for button presses and questions in Slack, authenticated by Slack's signature."""
+"""The endpoints for button presses, questions and slash commands in Slack, authenticated by Slack's signature."""
 
 import logging
-from urllib.parse import parse_qs
+from typing import Literal
+from urllib.parse import parse_qs, parse_qsl
 
 from fastapi import APIRouter, Request
 from fastapi.responses import JSONResponse
@@ -17,7 +18,8 @@ from ..paging.decisions.teams import Responder
 from ..response.approvals import NotAwaiting, NotPermitted
 from ..response.assignment import acknowledge
 from ..response.manual import NotPossible
-from ..response.slack.message import NotOurs, Press, announcement, press_of, told
+from ..response.slack.commands import SlashCommand, SlashCommands
+from ..response.slack.message import NotOurs, Press, announcement, escaped, press_of, told
 from ..response.slack.threads import SlackEvent, TooManyQuestions
 from ..store import UnknownIncident
 from .body import read_bytes
@@ -37,6 +39,12 @@ _FORM: dict[str, object] = {
                 }
             }
         },
+    }
+}
+_COMMAND: dict[str, object] = {
+    "requestBody": {
+        "required": True,
+        "content": {"application/x-www-form-urlencoded": {"schema": SlashCommand.model_json_schema()}},
     }
 }
 _EVENT: dict[str, object] = {
@@ -65,8 +73,15 @@ class EventResult(BaseModel):
     queued: bool
 
 
+class CommandResult(BaseModel):
+    """The reply to a slash command. Slack shows it only to the user who sent the command."""
+
+    response_type: Literal["ephemeral"] = "ephemeral"
+    text: str
+
+
 def slack_router(services: ApiServices) -> APIRouter:
-    """Create the routes `POST /api/slack/actions` and `POST /api/slack/events`."""
+    """Create the routes `POST /api/slack/actions`, `/api/slack/events` and `/api/slack/commands`."""
     router = APIRouter(tags=["approvals"])
 
     @router.post(
@@ -133,7 +148,37 @@ def slack_router(services: ApiServices) -> APIRouter:
         except TooManyQuestions as error:
             raise Refused(503, "request", "", str(error), "ask again in a minute") from error
 
+    @router.post(
+        "/api/slack/commands",
+        responses={
+            401: {
+                "model": Problem,
+                "description": "The request is not from Slack, is too old, or was received before.",
+            },
+            403: {"model": Problem, "description": "No signing secret is set."},
+            413: {"model": Problem, "description": "The body is too large."},
+            422: {"model": Problem, "description": "The body is not a slash command."},
+            503: {"model": Problem, "description": "Send the command again in a moment."},
+        },
+        summary="The request URL for the slash command of the Slack app",
+        openapi_extra=_COMMAND,
+    )
+    async def commanded(request: Request) -> CommandResult:
+        app, body = await _verified(services, request)
+        return CommandResult(text=escaped(await _run_command(services, app, body)))
+
     return router
+
+
+async def _run_command(services: ApiServices, app: SlackApp, body: bytes) -> str:
+    try:
+        sent = SlashCommand.model_validate(dict(parse_qsl(body.decode("utf-8"), max_num_fields=50)))
+    except ValueError as error:
+        raise Refused(422, "body", "", "this is not a slash command", "send it from Slack") from error
+    if app.approvers and sent.user_id not in app.approvers:
+        return "You may not use this command, because you are not in IC_SLACK_APPROVERS."
+    ops = services.notifications.page if services.notifications else "/ops"
+    return await SlashCommands(services.database, services.intake, services.routing, ops).run(sent)
 
 
 async def _verified(services: ApiServices, request: Request) -> tuple[SlackApp, bytes]:
@@ -186,6 +231,8 @@ async def _apply(services: ApiServices, app: SlackApp, press: Press) -> str:
         share = await acknowledge(services.database, routing, press.incident_id, responder, reason)
         async with services.database.read() as unit:
             title = (await unit.incidents.get(press.incident_id)).title
+        if share.only_answers:
+            return f"{press.by} has joined as a responder: {title}"
         return f"Acknowledged by {press.by}{' for their own team' if share.others else ''}: {title}"
     if press.pressed == "close":
         await Entitlement(services.database, routing, responder).to_close(press.incident_id)

@@ -49,8 +49,8 @@ class Facts:
         counted_at: The wall-clock time at which the incident was opened. The incident is counted in the reporting
             periods that contain this time.
         began_at: The start of the incident, as `domain/times.py` defines it.
-        onset_known: False for a practice incident in which no fault was injected. Such an incident has no
-            time-to-detect figure.
+        onset_known: False for a practice incident in which no fault was injected, and for a declared incident unless
+            metrics show when it began. Such an incident has no time-to-detect figure.
         alerted_at: When the first alert began to fire.
         acknowledged_at: When a person first responded.
         recovered_at: When the symptoms last ended, as `domain/times.py` defines it.
@@ -209,6 +209,7 @@ def _opened(event: Milestone) -> Facts:
         counted_at=event.recorded_at if practice else event.occurred_at,
         opened_at=event.occurred_at,
         began_at=start_of(alerted_at, event.occurred_at)[0],
+        onset_known=not event.payload.get("declared"),
         alerted_at=min(alerted_at, event.occurred_at),
         severity=str(event.payload.get("severity", "high")),
         services=(service.lower(),) if service else (),
@@ -307,6 +308,7 @@ def _assessed(facts: Facts, found: Assessment) -> None:
         return Bounds(amount.low, amount.high) if amount else None
 
     facts.began_at, _ = start_of(found.began_at, facts.opened_at)
+    facts.onset_known |= facts.alerted_at is not None and facts.began_at < facts.alerted_at
     facts.cost_usd, facts.measured_usd = bounds(found.cost_usd), bounds(found.measured_usd)
     facts.avoided_usd, facts.ai_usd = bounds(found.avoided_usd), found.ai_usd
     facts.default_prices = found.has_default_prices

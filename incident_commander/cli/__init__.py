@@ -52,7 +52,7 @@ _COMMANDS = {
         "Diagnose a recorded incident, or check a Kubernetes cluster or an AWS account.",
     ),
     "risks": (".risks:risks", "Scan the connected sources for resources that will run out, and for defects."),
-    "incident": (".incident:app", "Export a real incident as a case folder."),
+    "incident": (".incident:app", "Declare an incident, add a responder to one, or export one as a case folder."),
     "mcp": (
         ".mcp:mcp",
         "Serve a running server's MCP tools over stdio, with the permissions of the token in IC_API_TOKEN.",

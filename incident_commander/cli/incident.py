@@ -1,4 +1,4 @@
-"""`incident-commander incident export`: writes a real incident as a case folder."""
+"""`incident-commander incident`, with its command `export`, which writes a real incident as a case folder."""
 
 from functools import partial
 from pathlib import Path
@@ -24,10 +24,13 @@ from ..telemetry.fields import moment
 from ..telemetry.recorded_changes import RecordedChanges
 from ..telemetry.sources import connected
 from ..views.case_text import printable
+from .declaring import add_responder_command, declare_command
 from .exits import fail
 from .installed import on_database
 
 app = typer.Typer(no_args_is_help=True)
+app.command("declare")(declare_command)
+app.command("add-responder")(add_responder_command)
 
 _KINDS: dict[str, FaultKind] = {kind: kind for kind in get_args(FaultKind)}
 _FAILED = "Nothing was exported"

@@ -19,8 +19,14 @@ SEVERITIES: tuple[Severity, ...] = ("critical", "high", "medium", "low")
 URGENT: tuple[Severity, ...] = ("critical", "high")
 """The severities that are urgent enough to wake somebody up."""
 
+DECLARED_SOURCE = "declared"
+"""The source of the alerts that people create by declaring an incident. No endpoint or plugin can have this name."""
+
 PRACTICE_RUN_LABEL = "practice_run"
 """The label that holds the ID of the practice run in a simulated alert."""
+
+DECLARED_BY = "declared_by"
+"""The annotation with the person who declared an incident. It counts only in an alert from `DECLARED_SOURCE`."""
 
 FORMER_SERVICE = "former_service"
 """The label with the name that an earlier version gave the alert's service. It is empty if that version gave none."""
@@ -109,6 +115,11 @@ class Alert(Value):
         """The ID of the practice run in the alert's labels, or None. The caller must check that the run exists."""
         run = self.labels.get(PRACTICE_RUN_LABEL)
         return RunId(run) if run else None
+
+    @property
+    def is_declared(self) -> bool:
+        """Whether a person created this alert by declaring an incident."""
+        return self.source == DECLARED_SOURCE
 
     @property
     def established_services(self) -> tuple[ServiceName, ...]:

@@ -12,6 +12,7 @@ from .incident import ClockKind
 
 EventKind = Literal[
     "incident.opened",
+    "incident.declared",
     "incident.status_changed",
     "incident.taken",
     "incident.released",
@@ -19,6 +20,9 @@ EventKind = Literal[
     "incident.noted",
     "incident.edited",
     "incident.snoozed",
+    "responder.requested",
+    "responder.answered",
+    "responder.unanswered",
     "hint.given",
     "hint.withdrawn",
     "order.given",

@@ -1,11 +1,12 @@
 """Defines notifications about incidents, the state of their delivery, and the progress of escalations."""
 
-from typing import Literal
+from typing import Literal, Self
 
 from pydantic import Field
 
 from .alert import Severity
 from .base import Digest, IncidentId, ServiceName, UtcDatetime, Value
+from .responders import ESCALATION_PREFIX
 
 Phase = Literal["investigating", "needs_person", "needs_approval", "acting", "fixed", "over"]
 """The phase of an incident as it is presented in notifications."""
@@ -60,6 +61,16 @@ class IncidentEscalations(Value):
 
     sequence: int = 0
     escalations: dict[str, Escalation] = {}
+
+    @property
+    def of_responders(self) -> dict[str, Escalation]:
+        """The escalations that belong to requests for responders. One without `pages` has ended."""
+        return {key: each for key, each in self.escalations.items() if key.startswith(ESCALATION_PREFIX)}
+
+    def without_responders(self) -> Self:
+        """Return only the escalations that belong to routes."""
+        others = {key: each for key, each in self.escalations.items() if not key.startswith(ESCALATION_PREFIX)}
+        return self.updated({"escalations": others})
 
 
 class EscalationStep(Value):

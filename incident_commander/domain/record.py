@@ -11,6 +11,7 @@ Payloads, by event kind (`reason_codes.py` describes the fields that accompany a
   active silences. `scope` is the part of the incident that was acknowledged, if it is not the whole, and `assigned`
   says that somebody else acknowledged in the assignee's name.
 - `incident.handed_over`: `{to, before, reason}`, plus `scope`.
+- `incident.declared`: `{name, service, severity, text}`, with the person as actor; `responder.*`: ResponderRequest.
 - `incident.noted`: `{text}`; `incident.edited`: `{field, from, to}`; `incident.snoozed`: `{until | null}`;
   `postmortem.edited`: `{markdown}`, where an empty string restores the generated text; hints and orders: see
   `manual.py`; `incident.edited` also has `detected_at` if the edited field is `start`;

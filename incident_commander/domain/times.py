@@ -16,7 +16,7 @@ from .incident import Incident
 from .record import Comparison, IncidentRecord
 from .texts import wording as text
 
-StartBasis = Literal["fault", "metrics", "alert"]
+StartBasis = Literal["fault", "metrics", "alert", "declaration"]
 TimeLabel = Literal["First sign", "Started", "Detected", "Acknowledged", "Recovered", "Resolved", "Handed over"]
 
 START_KINDS: tuple[EventKind, ...] = ("impact.assessed", "impact.compared")
@@ -36,6 +36,7 @@ _STARTS: dict[StartBasis, str] = {
     "fault": "the simulated fault began",
     "metrics": "requests began to fail",
     "alert": "the first alert began to fire",
+    "declaration": "a person declared the incident",
 }
 
 
@@ -67,7 +68,7 @@ class IncidentTimes(Value):
 
     Attributes:
         start_basis: The kind of data that the start time was taken from. The value is `alert` unless an earlier start
-            is found after the incident has ended.
+            is found after the incident has ended. With `declaration`, the time to detect is unknown.
         first_sign_at: When the problem first showed in the telemetry of the faulty service, if that was clearly before
             the start. Customers may not have been affected yet, so no duration is measured from it.
         recovered_at: When the symptoms ended. Also None if the incident was closed while alerts were firing.
@@ -97,7 +98,7 @@ class IncidentTimes(Value):
     def durations(self) -> tuple[NamedDuration, ...]:
         """Return the incident's known durations."""
         spans = {
-            TO_DETECT: (self.started_at, self.detected_at),
+            TO_DETECT: (self.started_at, None if self.start_basis == "declaration" else self.detected_at),
             TO_ACKNOWLEDGE: (self.detected_at, self.acknowledged_at),
             TO_RECOVER: (self.started_at, self.recovered_at),
             TO_RESOLVE: (self.started_at, self.resolved_at),
@@ -133,7 +134,7 @@ def incident_times(record: IncidentRecord) -> IncidentTimes:
     handed_over = incident.status == "escalated"
     return IncidentTimes(
         started_at=started_at,
-        start_basis=basis,
+        start_basis="declaration" if _declared_at(record) == started_at else basis,
         detected_at=incident.opened_at,
         first_sign_at=_first_sign(record, started_at),
         acknowledged_at=next(responses, None),
@@ -171,6 +172,14 @@ def is_response(kind: EventKind, payload: JsonObject) -> bool:
 def seconds_between(since: datetime, until: datetime) -> float:
     """Return the number of seconds from `since` to `until`, or 0 if `until` is earlier."""
     return max(0.0, (until - since).total_seconds())
+
+
+def _declared_at(record: IncidentRecord) -> datetime | None:
+    """Return the time of the declaration that opened an incident, or None if a monitoring tool's alert opened it."""
+    opened = record.latest("incident.opened")
+    if opened is None or not opened.payload.get("declared"):
+        return None
+    return min(datetime.fromisoformat(str(opened.payload["began_at"])), opened.occurred_at)
 
 
 def _first_sign(record: IncidentRecord, started_at: datetime) -> datetime | None:

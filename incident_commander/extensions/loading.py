@@ -7,6 +7,7 @@ from functools import cache
 from pathlib import Path
 from typing import get_args
 
+from ..domain.alert import DECLARED_SOURCE
 from ..domain.plan import ActionName
 from ..domain.plugins import PluginChoice
 from ..domain.settings import Settings
@@ -25,7 +26,7 @@ _TYPES: dict[Group, type] = {
     "action_executors": ActionExecutor,
 }
 _NAME = re.compile(r"[a-z][a-z0-9_]{0,31}")
-_OTHER_ENDPOINTS = ("sns", "pagerduty", "opsgenie")
+_OTHER_ENDPOINTS = ("sns", "pagerduty", "opsgenie", DECLARED_SOURCE)
 """The built-in alert sources that have their own routes and responses."""
 
 

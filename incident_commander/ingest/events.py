@@ -8,7 +8,7 @@ from functools import cached_property
 
 from cachetools import LRUCache
 
-from ..domain.alert import Alert
+from ..domain.alert import DECLARED_BY, Alert
 from ..domain.base import IncidentId, JsonObject, RunId
 from ..domain.event import EventKind, NewEvent
 from ..domain.incident import Incident
@@ -99,6 +99,17 @@ class AlertEvents:
         if whole:
             payload["alert"] = alert.model_dump(mode="json")
         self.append(alert_key(incident_id, kind, alert, doors), kind, incident_id, payload)
+
+    def declared(self, incident_id: IncidentId, alert: Alert, doors: tuple[EndpointReport, ...]) -> None:
+        """Record who declared an incident, given the alert that stands for their declaration."""
+        payload: JsonObject = {
+            "name": alert.name,
+            "service": alert.service or "",
+            "severity": alert.severity,
+            "text": alert.annotations.get("description", ""),
+        }
+        key = alert_key(incident_id, "incident.declared", alert, doors)
+        self.append(key, "incident.declared", incident_id, payload, alert.annotations[DECLARED_BY])
 
     def reopened(self, incident: Incident, cause: Alert, reason: str) -> None:
         payload: JsonObject = {

@@ -63,7 +63,7 @@ def meant_for_alerting(alert: Alert) -> Literal["heartbeat", "silent"] | None:
 
     Return None for an ordinary alert.
     """
-    if alert.source == OPSGENIE and "alertname" not in alert.labels:
+    if alert.is_declared or (alert.source == OPSGENIE and "alertname" not in alert.labels):
         return None  # its name is a free text, such as "Dead man's switch has expired"
     reading = heartbeat_reading()
     said = " ".join(alert.annotations.values()) if len(alert.annotations) < 10 else ""

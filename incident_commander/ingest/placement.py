@@ -81,7 +81,7 @@ class Placement:
 
     async def take(self, new: Subject) -> AlertOutcome:
         alert = new.alert
-        if self._context.traits.own_monitoring:
+        if self._context.traits.own_monitoring and not alert.is_declared:
             await self._unit.senders.heard(sender_of(alert), self._context.now)
         if alert.recognition is not None:
             alert = alert.updated({"fingerprint": await stored_as(self._unit, alert.recognition)})
@@ -354,6 +354,7 @@ class Placement:
                 "practice_run": run,
                 "began_at": incident.began_at.isoformat(),
                 "reason": reason,
+                **({"declared": True} if alert.is_declared else {}),
             },
         )
         await self._keep(new, incident, reason, stored, (), opened=True, code=code)
@@ -414,6 +415,8 @@ class Placement:
         await self._unit.alerts.save(alert, incident.id, reports)
         await self._grouping.remember(new, incident.id, opened=opened)
         source = stored.incident_id if stored and stored.incident_id != incident.id else None
+        if alert.is_declared and source is None:
+            self._events.declared(incident.id, alert, reports)
         self._events.record(
             "alert.grouped",
             incident.id,

@@ -15,6 +15,7 @@ from ..domain.incident import Incident
 from ..domain.reason_codes import CodedReason, ReasonCode, coded_reason
 from ..store import Database, GroupingDecision, Relation, StoredAlert, Unit
 from ..store.pins import copy_pins
+from ..store.responders import copy_requests
 from .correlation import CallPaths
 from .events import AlertEvents, Context
 from .grouping import subject
@@ -317,6 +318,7 @@ async def _close(unit: Unit, context: Context, incident: Incident, reason: str, 
     await unit.ties.remove(incident.id)
     await copy_pins(unit, incident.id, IncidentId(coded.successor))
     if incident.ended_at is None:
+        await copy_requests(unit, incident.id, IncidentId(coded.successor), by)
         await unit.incidents.update(incident.model_copy(update={"status": "closed", "ended_at": context.now}))
         payload: JsonObject = {"from": incident.status, "to": "closed", "reason": reason, **coded.fields()}
         key = f"{incident.id}/regrouped/{context.now.isoformat()}"

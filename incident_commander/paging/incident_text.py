@@ -10,9 +10,11 @@ from ..domain.approval_options import shown_options
 from ..domain.attempts import attempts
 from ..domain.event import PAGER, Event
 from ..domain.findings import Defect
+from ..domain.incident import Incident
 from ..domain.model_opinion import ModelOpinion
 from ..domain.notification import Phase
 from ..domain.record import IncidentRecord, impact_now, reopens
+from ..domain.responders import ResponderRequest
 from ..domain.texts import wording as text
 from ..domain.texts.diagnosis_texts import (
     evidence_statement,
@@ -106,6 +108,17 @@ def why_paged(change: Change) -> str:
     return _UNREACHABLE if change == "unreachable" else ""
 
 
+def request_subject(request: ResponderRequest, incident: Incident) -> str:
+    """Return the subject of a page to a responder."""
+    return f"{incident.severity.upper()}, {one_line(request.by, 60)} asks for help: {one_line(incident.title, 160)}"
+
+
+def request_line(request: ResponderRequest) -> str:
+    """Return the first line of a page to a responder, with the message of the person who added them."""
+    added = f"{one_line(request.by, 60)} added {one_line(request.name, 60)} as a responder"
+    return f"{added}: {request.message}" if request.message else f"{added}."
+
+
 def body_of(
     record: IncidentRecord,
     alerts: Sequence[Alert],
@@ -116,6 +129,7 @@ def body_of(
     approvers: Sequence[str] = (),
     *,
     cause_first: bool = False,
+    for_responder: bool = False,
 ) -> str:
     """Return the whole message, one fact per line.
 
@@ -125,6 +139,7 @@ def body_of(
         opinion: The model's conclusion, as `for_message` returns it.
         approvers: The people who are asked for the approval, if the recipient cannot give it.
         cause_first: Whether to begin with the cause, because it is the news and a phone shows only the first lines.
+        for_responder: Whether the recipient was added as a responder, and is asked to answer.
     """
     cause = cause_lines(record, opinion)
     situation = (
@@ -139,7 +154,7 @@ def body_of(
         *(cause + situation if cause_first else situation + cause),
         done_line(record),
         _ending(record),
-        needed_line(record),
+        _answer_line(record) if for_responder else needed_line(record),
         _approvers_line(approvers),
         *_fix_lines(record),
         _withheld_detail(record),
@@ -351,6 +366,12 @@ def needed_line(record: IncidentRecord) -> str:
     """Return the line that says who has acknowledged the incident and what the recipient has to do."""
     taken_by = "" if phase_of(record) in ("fixed", "over") else record.incident.taken_by
     return (f"Acknowledged by {one_line(taken_by, 60)}. " if taken_by else "") + next_step(record)
+
+
+def _answer_line(record: IncidentRecord) -> str:
+    holder = one_line(record.incident.taken_by, 60)
+    working = f"{holder} is working on the incident. " if holder else ""
+    return f"{working}Acknowledge this page to say that you are joining. You do not take over the incident."
 
 
 def _approvers_line(approvers: Sequence[str]) -> str:

@@ -15,6 +15,7 @@ from ..paging.routes.routing import Routing
 from ..paging.silences import active_silences
 from ..store import Database, Unit
 from ..store.manual_changes import NotPossible, unfinished
+from ..store.responders import record_request, requests_of
 from .people.assignees import UnknownPerson
 
 _CHANGES: tuple[EventKind, ...] = ("alert.grouped", "alert.resent", "incident.edited", "incident.status_changed")
@@ -38,6 +39,8 @@ async def take(
 ) -> None:
     """Record that a person has acknowledged an incident, replacing the previous assignee.
 
+    If the person was added as a responder, this answers their request. See `Share.only_answers`.
+
     Args:
         by: The new assignee. They are notified if they are not the operator.
         operator: The person who makes the change.
@@ -51,6 +54,11 @@ async def take(
     """
     async with database.write(urgent=True) as unit:
         incident, events = await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id)
+        is_assigned = by != operator and not via_pagerduty
+        if not is_assigned and incident.ended_at is None:
+            await _answer_requests(unit, incident_id, share, by)
+            if share.only_answers:
+                return
         holder = share.holder if share.scope else incident.taken_by
         if holder == by and (incident.ended_at is not None or _is_all_seen(events)):
             return
@@ -60,7 +68,7 @@ async def take(
         payload |= CodedReason(via_pagerduty=via_pagerduty).fields()
         if seen is not None:
             payload["seen"] = seen
-        if by != operator and not via_pagerduty:
+        if is_assigned:
             payload["assigned"] = True
         if silences := [each for each in await active_silences(unit, database.now()) if each.applies_to(incident)]:
             payload["silences"] = [each.model_dump(mode="json") for each in silences]
@@ -68,10 +76,22 @@ async def take(
 
 
 async def acknowledge(
-    database: Database, routing: Routing, incident_id: IncidentId, responder: Responder, reason: str = ""
+    database: Database,
+    routing: Routing,
+    incident_id: IncidentId,
+    responder: Responder,
+    reason: str = "",
+    *,
+    takes_over: bool = False,
 ) -> Share:
-    """Acknowledge a responder's own part of an incident, and return that part. Raises the same errors as `take`."""
+    """Acknowledge a responder's own part of an incident, and return that part. Raises the same errors as `take`.
+
+    Args:
+        takes_over: Whether to take that part even if the person was only added as a responder.
+    """
     share = await share_of(database, routing, incident_id, responder)
+    if takes_over:
+        share = share.taking_over()
     await take(database, incident_id, responder.name, responder.name, reason, share=share)
     return share
 
@@ -154,6 +174,13 @@ def can_be_told(routing: Routing, name: str) -> bool:
     If the routes have no people, the shared channels tell everybody.
     """
     return routing.file is None or not routing.file.people or bool(routing.channels_of(name))
+
+
+async def _answer_requests(unit: Unit, incident_id: IncidentId, share: Share, by: str) -> None:
+    requests = await requests_of(unit, incident_id) if share.answers else {}
+    for request_id, name in share.answers:
+        if (request := requests.get(request_id)) and name not in request.answered_by:
+            await record_request(unit, incident_id, request.with_answer(name), by)
 
 
 def _require_reachable(routing: Routing, name: str) -> None:

@@ -58,7 +58,7 @@ from .same_cause import SameCause
 from .snapshots import extend_snapshot, renew_snapshot, take_snapshot
 from .stage_context import Next, StageContext
 from .trust import Trust
-from .verification import alerts_clear, register_checks, watch_checks, why_unproven
+from .verification import alerts_clear, register_checks, watch_checks, why_still_open, why_unproven
 from .voting import Question, Voters
 from .workers import Workers
 
@@ -362,7 +362,7 @@ class Stages:
             reason = "The fix worked. Its checks passed, and all alerts have cleared."
             await context.set_status("resolved", reason, when_clear=True)
         else:
-            await context.set_status("escalated", "The checks passed, but alerts are still firing.")
+            await context.set_status("escalated", why_still_open(await context.alerts()))
         return "go_on"
 
     async def communicate(self, context: StageContext) -> Next:

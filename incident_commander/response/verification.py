@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 
 from ..agents import verification
+from ..domain.alert import Alert
 from ..domain.cluster import ClusterState
 from ..domain.event import AgentRun
 from ..domain.plan import Check, CheckOutcome, Plan, Receipt
@@ -140,6 +141,13 @@ async def alerts_clear(context: StageContext, expire: Callable[[], Awaitable[Non
         if not latest - ALERTS_CLEAR_WITHIN - CLOCK_TOLERANCE <= now < latest:
             return False
         await clock.advance_to(now + POLL)
+
+
+def why_still_open(alerts: Sequence[Alert]) -> str:
+    """Explain why an incident stays open although the checks of its fix have passed."""
+    if {each.is_declared for each in alerts if each.status == "firing"} == {True}:
+        return "The checks passed. A person declared this incident, so it stays open until somebody resolves it."
+    return "The checks passed, but alerts are still firing."
 
 
 async def _read(

@@ -53,6 +53,7 @@ from .pages.demo import DemoView
 from .pages.inaction import Obstacle
 from .pages.incident_list import GroupRow, IncidentRow, ListView, SectionRow
 from .pages.now import AnswersView
+from .pages.responders import RespondersView
 from .pages.risks import RiskList, RiskRow
 from .pages.topology import TopologyView
 from .real_actions import RealActions
@@ -68,7 +69,7 @@ class AboutView(Value):
     The kind is `real`, `practice`, `recording`, `backtest`, or `fix` for the fix of a risk.
 
     Attributes:
-        firing: How many of its alerts are firing.
+        firing: How many of its alerts are firing, apart from declarations, which end when it is closed.
         close_waits, resolve_waits: How long the firing alerts are silenced after closing and after resolving the
             incident.
         actions: The names of the actions that are set up for its services.
@@ -208,6 +209,7 @@ class OpsView(Value):
     missing: str = ""
     head: IncidentRow = IncidentRow()
     about: AboutView = AboutView()
+    responders: RespondersView = RespondersView()
     approvals: tuple[ApprovalRow, ...] = ()
     answers: AnswersView = AnswersView()
     precedence: Precedence = Precedence()

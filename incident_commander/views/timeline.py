@@ -29,7 +29,7 @@ _ALERT_VERBS: dict[EventKind, str] = {
     "alert.expired": "expired",
     "alert.moved": "moved to another incident",
 }
-_WRITTEN_FIELDS = ("text", "title", "summary", "name", "from", "to")
+_WRITTEN_FIELDS = ("text", "title", "summary", "name", "from", "to", "message")
 _SHORTEST_RUN = 3
 _FINDINGS: tuple[EventKind, ...] = (
     "round.opened", "anomalies.detected", "memory.recalled", "diagnosis.made", "predictions.made", "plans.proposed",

@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from urllib.parse import urlencode
+from uuid import uuid4
 
 import httpx
 from pydantic import SecretStr
@@ -131,6 +132,12 @@ def signed_event(event: JsonObject, at: float | None = None, secret: SecretStr =
 def signed(form: dict[str, str], at: float | None = None, secret: SecretStr = SIGNING_SECRET) -> httpx.Request:
     """A form as Slack posts and signs it, at a time or now."""
     return _signed("actions", "application/x-www-form-urlencoded", urlencode(form).encode(), at, secret)
+
+
+def signed_command(text: str, user: str = "U012ABCDE", name: str = "grace") -> httpx.Request:
+    """A use of the slash command as Slack posts and signs it."""
+    form = {"command": "/incident", "text": text, "user_id": user, "user_name": name, "trigger_id": uuid4().hex}
+    return _signed("commands", "application/x-www-form-urlencoded", urlencode(form).encode(), None, SIGNING_SECRET)
 
 
 def _signed(path: str, kind: str, body: bytes, at: float | None, secret: SecretStr) -> httpx.Request:

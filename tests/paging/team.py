@@ -23,8 +23,10 @@ from incident_commander.paging.service import Notifications
 from incident_commander.paging.silences import SilenceAsked, set_silence
 from incident_commander.response.assignment import acknowledge, hand_over, release, take
 from incident_commander.response.manual import ManualControl
+from incident_commander.response.responders import ResponderAsked, add_responder
 from incident_commander.store import Database
 from incident_commander.store.manual_changes import append
+from incident_commander.store.responders import requests_of
 from incident_commander.telemetry.unconfigured import NoTelemetry
 
 from ..ingest.worlds import SetClock, Worlds
@@ -151,6 +153,17 @@ class Team:
         share = await share_of(self.database, routing, incident, Responder.person(routing, by))
         await hand_over(self.database, routing, incident, to, by, share=share)
         return await self.settle()
+
+    async def add_responder(self, key, name, by="ana", message=""):
+        asked = ResponderAsked(name=name, message=message)
+        await add_responder(self.database, self.notifications.routing, (await self.incident(key)).id, by, asked)
+        return await self.settle()
+
+    async def requests(self, key):
+        """The state of each request for a responder in an alert's incident, by the name that was asked."""
+        incident = await self.incident(key)
+        async with self.database.read() as unit:
+            return {each.name: each.state for each in (await requests_of(unit, incident.id)).values()}
 
     async def release(self, key, by="manager"):
         await release(self.database, (await self.incident(key)).id, by)

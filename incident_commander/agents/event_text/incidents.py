@@ -8,6 +8,7 @@ from ...domain.event import PAGER, Event, EventKind, Update
 from ...domain.incident import FIX_PREFIX
 from ...domain.manual import Hint, Order
 from ...domain.reason_codes import coded_reason
+from ...domain.responders import RESPONDER_EVENTS, ResponderRequest
 from ...domain.texts import wording as text
 from ...domain.texts.stored_reasons import current_wording, reason_of
 from .base import EventText, Tone, capitalised, text_field
@@ -73,6 +74,8 @@ def about_incident(event: Event) -> EventText | None:
                 text_field(payload, "reason"),
                 "mark",
             )
+        case kind if kind in RESPONDER_EVENTS:
+            return _responder(ResponderRequest.model_validate(payload))
         case "incident.taken" if "scope" in payload:
             return EventText(f"Acknowledged by {by} for their own team", reason, "mark")
         case "incident.taken":
@@ -119,6 +122,14 @@ def _status_changed(event: Event, reason: str) -> EventText:
         silenced = f"Its firing alerts are silenced until {text.date_time(datetime.fromisoformat(until))} UTC."
         detail = f"{text.full_stop(detail)} {silenced}".lstrip()
     return EventText(title, detail, tone)
+
+
+def _responder(request: ResponderRequest) -> EventText:
+    if request.state == "waiting":
+        return EventText(f"{request.by} added {request.subject} as a responder", request.message, "mark")
+    if request.state == "answered":
+        return EventText(f"{request.answered_by[-1]} answered the request from {request.by}", tone="good")
+    return EventText(f"No answer from {request.subject}", "They are no longer being paged.", "warn")
 
 
 def _edited(event: Event) -> EventText:

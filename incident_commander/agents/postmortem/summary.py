@@ -59,7 +59,8 @@ def _summary_of_start(record: IncidentRecord, times: IncidentTimes, alerts: Sequ
     detected = f"{text.duration(delay)} later" if delay >= 1 else "at once"
     if times.first_sign_at:
         yield f"The problem first showed in the telemetry at {time_of_day(times.first_sign_at, times)} UTC."
-    yield f"At {time_of_day(start.at, times)} UTC, {start.meaning}. The incident was detected {detected}."
+    began = f"At {time_of_day(start.at, times)} UTC, {start.meaning}."
+    yield began if times.start_basis == "declaration" else f"{began} The incident was detected {detected}."
     earlier, since_start = around_start(record, alerts)
     if since_start:
         first = since_start[0]

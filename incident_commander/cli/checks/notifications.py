@@ -30,6 +30,7 @@ from ...paging.routes.renamed import renamed_services
 from ...paging.routes.routing import Routing
 from ...paging.routes.routing_file import RoutingError
 from ...paging.silences import silences
+from ...store import Database
 
 _MOST_NAMED = 3
 _RECENT_ALERTS = 2000
@@ -117,6 +118,12 @@ class Stored(NamedTuple):
     alerts: Sequence[Alert] = ()
 
 
+async def has_leader(database: Database) -> bool:
+    """Return whether a server that pages people has recently reported to the database."""
+    leader = await leader_status(database)
+    return leader is not None and database.now() - leader.at <= SILENT
+
+
 async def stored_state(settings: Settings, routing: Routing) -> Stored:
     """Refresh the on-call schedules and the personal channels, and read the outbox and the silences from the database.
 
@@ -131,9 +138,7 @@ async def stored_state(settings: Settings, routing: Routing) -> Stored:
             if routing.on_call is not None:
                 await load_overrides(database, routing.on_call)
             await PersonalChannels(database, routing, settings, removes_expired=False).load()
-            leader = await leader_status(database)
-            is_led = leader is not None and database.now() - leader.at <= SILENT
-            difference = await difference_from_leader(database, routing) if is_led else ""
+            difference = await difference_from_leader(database, routing) if await has_leader(database) else ""
             if routing.is_saved and not difference:
                 difference = await returned_routes_warning(database)
             async with database.read() as unit:

@@ -11,11 +11,12 @@ from ...domain.incident import Incident
 from ...domain.model_opinion import ModelOpinion
 from ...domain.notification import Delivery, EscalationStep, Notification, NotifiedState
 from ...domain.record import IncidentRecord
+from ...domain.responders import ResponderRequest
 from ...domain.texts.model_texts import for_message
 from ...store import Unit
-from ..incident_text import body_of, line_of, page_of, phase_of, subject_of, why_paged
+from ..incident_text import body_of, line_of, page_of, phase_of, request_line, request_subject, subject_of, why_paged
 from ..routes.routing import Recipient, Routing, first_channels
-from .due_pages import PagingPlan
+from .due_pages import DuePage, PagingPlan
 from .history import Condition, History
 from .responsibility import Assignment
 from .updates import ASKS, ENDED, Change, UpdateDecision, ends_quietly, is_urgent
@@ -48,6 +49,7 @@ class Envelope:
             needed because an incident that is acknowledged there cannot page anyone again.
         approvers: The people who are asked for the approval, if the recipients of this message cannot give it.
         quotes_model: Whether the message has a model's own title and summary instead of a fixed sentence.
+        request: The request for a responder that the message pages for.
     """
 
     change: Change
@@ -59,6 +61,7 @@ class Envelope:
     resets_pager: bool = False
     approvers: tuple[str, ...] = ()
     quotes_model: bool = False
+    request: ResponderRequest | None = None
 
 
 def envelopes(
@@ -77,14 +80,10 @@ def envelopes(
     """
     pages: dict[tuple[str, Change], Envelope] = {}
     of_channel: dict[str, Envelope] = {}
-    for due in paging.due:
+    # A request comes first, so that its message is not lost if a route pages the same channel.
+    for due in sorted(paging.due, key=lambda each: each.change != "responder"):
         if due.channel not in of_channel:
-            change = due.change
-            if change == "new" and update.change in ("back", "worse"):
-                change = update.change
-            urgent = due.condition.severity in URGENT or change in ("untaken", "handed_over")
-            new = Envelope(change, due.condition.severity, urgent, condition=due.condition, round=due.round)
-            of_channel[due.channel] = pages.setdefault((due.page.route, due.change), new)
+            of_channel[due.channel] = pages.setdefault((due.page.route, due.change), _envelope_of(due, paging, update))
         of_channel[due.channel].channels.setdefault(due.channel, []).append(due.page)
     found = [*_pager_resets(paging, before, history, routing, now), *pages.values()]
     if assignment is not None and update.known is not None:
@@ -99,10 +98,21 @@ def envelopes(
         return found
     others = [name for name in _updated(paging, update.known, before, routing) if name not in of_channel]
     if others or not pages:
-        just_paged = any(now - each.started_at < JUST_PAGED for each in paging.paged.escalations.values())
+        escalations = paging.paged.without_responders().escalations.values()
+        just_paged = any(now - each.started_at < JUST_PAGED for each in escalations)
         urgent = is_urgent(update.change, update.known) and not (just_paged and update.change == "needs_person")
         found.append(Envelope(update.change, update.known.severity, urgent, {name: [] for name in others}))
     return found
+
+
+def _envelope_of(due: DuePage, paging: PagingPlan, update: UpdateDecision) -> Envelope:
+    change, severity = due.change, due.condition.severity
+    if change == "responder":
+        return Envelope(change, severity, True, round=due.round, request=paging.responders[due.page.route].request)
+    if change == "new" and update.change in ("back", "worse"):
+        change = update.change
+    urgent = severity in URGENT or change in ("untaken", "handed_over")
+    return Envelope(change, severity, urgent, condition=due.condition, round=due.round)
 
 
 def with_approvers(addressed: Sequence[Envelope], approvers: Sequence[Recipient], severity: Severity) -> list[Envelope]:
@@ -177,9 +187,17 @@ async def written(
 
     def body(each: Envelope, said: ModelOpinion | None) -> str:
         facts = body_of(
-            record, alerts, link, now, each.condition, said, each.approvers, cause_first=each.change == "model"
+            record,
+            alerts,
+            link,
+            now,
+            each.condition,
+            said,
+            each.approvers,
+            cause_first=each.change == "model",
+            for_responder=each.request is not None,
         )
-        return why_paged(each.change) + facts
+        return f"{request_line(each.request)}\n{facts}" if each.request else why_paged(each.change) + facts
 
     notifications: list[Notification] = []
     for each in addressed:
@@ -203,6 +221,9 @@ async def written(
                 Delivery(channel=name, next_at=now, pages=tuple(of)) for name, of in each.channels.items()
             ),
         )
+        if each.request is not None:
+            subject, line = request_subject(each.request, incident), request_line(each.request)
+            notification = notification.updated({"audience": "on_call", "subject": subject, "line": line})
         if each.resets_pager:
             text = "This incident is still active. It is resolved and triggered again so that you get a new page."
             notification = notification.updated({"ending": True, "subject": "Paging again", "body": text, "line": text})

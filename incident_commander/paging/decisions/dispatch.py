@@ -14,6 +14,7 @@ from ...domain.notification import IncidentEscalations, Notification, NotifiedSt
 from ...ingest.titles import follow_alert, is_about
 from ...store import Unit
 from ...store.manual_changes import append
+from ...store.responders import record_unanswered
 from ..delivery.publishing import publish
 from ..routes.routing import Routing
 from .acknowledging import acknowledgement
@@ -52,7 +53,8 @@ class Dispatch:
             self.incident.title,
             self.incident.taken_by,
         )
-        return changed or bool(self.notifications) or self.paging.reopens or self.paging.ends_snooze
+        has_news = bool(self.notifications or self.paging.unanswered_requests)
+        return changed or has_news or self.paging.reopens or self.paging.ends_snooze
 
 
 async def prepare(
@@ -78,12 +80,13 @@ async def prepare(
     if not paging.is_quiet:
         told = (routing.channels.get(name) for name in (before.channels if before else ()))
         in_pager = any(channel is not None and channel.keeps_incidents for channel in told)
-        at_once = bool(paging.due) or paging.uses_fallback
+        at_once = any(each.change != "responder" for each in paging.due) or paging.uses_fallback
         update = decide(before, incident, history, paging.active, now, at_once=at_once, in_pager=in_pager)
     if (assignment := _unannounced(history, before)) is not None:
         # The new holder is notified even if nobody else is, for example because the severity is low.
         state = update.known or current_state(None, incident, history, paging.active)
         update = replace(update, known=state.updated({"assigned": assignment.sequence}))
+    update = _with_responders(update, incident, history, paging)
     addressed = envelopes(paging, update, before, history, routing, now, assignment)
     conclusion = reportable(history.model_opinion(), may_quote=may_quote_model)
     update, about_model = _with_conclusion(update, incident, conclusion, paging, addressed, routing)
@@ -106,6 +109,16 @@ async def prepare(
     )
     _cancel_repeats(found, now)
     return found
+
+
+def _with_responders(
+    update: UpdateDecision, incident: Incident, history: History, paging: PagingPlan
+) -> UpdateDecision:
+    """Return the update with a state that can hold the pages to responders, even if nobody else is notified."""
+    if not paging.responders or (update.known is not None and update.known.phase not in ENDED):
+        return update
+    current = current_state(None, incident, history, paging.active)
+    return replace(update, known=update.known.updated({"phase": current.phase}) if update.known else current)
 
 
 def _with_conclusion(
@@ -206,6 +219,8 @@ async def _change_incident(unit: Unit, incident: Incident, dispatch: Dispatch) -
         else:
             reason = "an alert came back, became more severe or concerns another team"
             await append(unit, incident.id, "incident.released", PAGER, {**handed, "reason": reason})
+    for request_id in paging.unanswered_requests:
+        await record_unanswered(unit, incident.id, request_id, PAGER)
     if paging.ends_snooze:
         changed = changed.updated({"snoozed_until": None})
         await append(unit, incident.id, "incident.snoozed", PAGER, {"until": None})

@@ -21,6 +21,7 @@ from .attention import (
 from .escalation import ChainProgress, ChannelToPage, walk
 from .fallback import FALLBACK, fallback_chain, unreachable_at
 from .history import Condition, Episode, History
+from .responders import AskedResponders, progress_of
 from .updates import ASKS, ENDED, SETTLES, Change, due_at, phase_in
 
 ALERTS_REMEMBERED = 20
@@ -65,6 +66,8 @@ class PagingPlan:
         unanswered_channels: The channels that have been paged for such alerts.
         uses_fallback: Whether the fallback is being paged, because a route has reached nobody.
         starts_fallback: Whether that begins now.
+        responders: The requests for responders, by the key of their escalation.
+        unanswered_requests: The IDs of the requests whose last round of pages has just ended.
         look_again_at: The next time at which this incident's paging state may change. It does not take routes' hours,
             shifts or silences into account, because these change for all incidents at once.
     """
@@ -84,7 +87,14 @@ class PagingPlan:
     unanswered_channels: set[str] = field(default_factory=set)
     uses_fallback: bool = False
     starts_fallback: bool = False
+    responders: dict[str, AskedResponders] = field(default_factory=dict)
+    unanswered_requests: list[str] = field(default_factory=list)
     look_again_at: datetime | None = None
+
+    @property
+    def waiting_responder_channels(self) -> set[str]:
+        """The channels of the responders who have not answered yet."""
+        return {name for each in self.responders.values() for name in each.waiting_channels}
 
     def wait_until(self, deadline: datetime | None) -> None:
         """Record a time at which the paging state may change."""
@@ -111,7 +121,8 @@ def page(
         silences: The active silences.
     """
     silences = [each for each in silences if each.applies_to(incident)]
-    before = (known.paged if known else None) or IncidentEscalations()
+    stored = (known.paged if known else None) or IncidentEscalations()
+    before = stored.without_responders()
     found = PagingPlan(before, incident.taken_by)
     routes, quiet = _routed(incident, history, routing, silences, now, found) if incident.ended_at is None else ({}, ())
     escalations = _followed_escalations(before, routes, quiet, now)
@@ -139,7 +150,36 @@ def page(
     if incident.silenced_until is not None and history.firing:
         found.reopens = incident.silenced_until <= now
         found.wait_until(incident.silenced_until)
+    _page_responders(found, incident, history, stored, routing, now)
     return found
+
+
+def _page_responders(
+    found: PagingPlan,
+    incident: Incident,
+    history: History,
+    stored: IncidentEscalations,
+    routing: Routing,
+    now: datetime,
+) -> None:
+    """Add the requests for responders to `found`. Each has its own escalation, which is always urgent."""
+    condition = Condition(incident.title, "", incident.severity if incident.severity in URGENT else "high")
+    new = Escalation(started_at=now, sequence=history.sequence, severity=condition.severity)
+    escalations = dict(found.paged.escalations)
+    for request in history.requests.values() if incident.ended_at is None else ():
+        key = request.escalation_key
+        asked = found.responders[key] = AskedResponders.of(request, routing)
+        found.audience += asked.audience
+        running = stored.escalations.get(key, new)
+        if request.state == "waiting" and (progress := progress_of(asked, running, now)) is not None:
+            found.wait_until(progress.next_at)
+            escalations[key] = _queue(found, key, running, progress.owed, condition, 1, "responder")
+            continue
+        escalations[key] = running.updated({"pages": (), "earlier_channels": running.channels})
+        if request.state == "waiting":
+            found.unanswered_requests.append(request.id)
+    found.unanswered_channels |= found.waiting_responder_channels
+    found.paged = found.paged.updated({"escalations": escalations})
 
 
 def _chain_of(routed: RouteAlerts, routing: Routing, now: datetime) -> Chain:
@@ -386,7 +426,7 @@ def _queue(
     kept = [each for each in escalation.pages if each.step not in walked or (each.step, each.channel) in wanted]
     for each in new:
         of = EscalationStep(route=key, started_at=escalation.started_at, step=each.step)
-        why = "untaken" if (each.step or each.contact) and change != "unreachable" else change
+        why = "untaken" if (each.step or each.contact) and change not in ("unreachable", "responder") else change
         found.due.append(DuePage(of, each.channel, why, condition, round=each.step // steps))
     pages = (*kept, *(QueuedPage(step=each.step, channel=each.channel) for each in new))
     current = max((each.step for each in pages), default=0) // steps

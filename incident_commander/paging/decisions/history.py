@@ -15,6 +15,7 @@ from ...domain.manual import Silence
 from ...domain.model_investigation import ModelInvestigation
 from ...domain.model_opinion import ModelOpinion, opinion_of
 from ...domain.reason_codes import coded_reason
+from ...domain.responders import RESPONDER_EVENTS, ResponderRequest
 from ...domain.texts.fault_texts import cause_words
 from ...store.paging import Fact
 from .conditions import Condition as Condition
@@ -25,7 +26,7 @@ KINDS: tuple[EventKind, ...] = (
     "incident.opened", "incident.status_changed", "incident.taken", "incident.released", "incident.edited",
     "incident.snoozed", "alert.grouped", "alert.resent", "alert.resolved", "alert.expired", "alert.moved",
     "alert.acknowledged", "diagnosis.made", "approval.requested", "action.requested", "update.published",
-    "incident.handed_over", "model.finished", "cause.labelled", "label.withdrawn",
+    "incident.handed_over", "model.finished", "cause.labelled", "label.withdrawn", *RESPONDER_EVENTS,
 )  # fmt: skip
 """The kinds of events that a history is built from."""
 
@@ -60,6 +61,7 @@ class History:
         returned_at: When the incident was last reopened.
         cause_key: Identifies the `cause`, or else the `place`, whatever its wording.
         plan: The plan of the newest approval request, or the model's proposal that this request joins.
+        requests: The requests for responders, by ID. They end with the incident.
         was_announced: Whether any message about the incident is on the timeline.
     """
 
@@ -80,6 +82,7 @@ class History:
     place: str = ""
     cause_key: str = ""
     plan: Digest | None = None
+    requests: dict[str, ResponderRequest] = field(default_factory=dict)
     was_announced: bool = False
     _diagnosed_cause: Hypothesis | None = None
     _investigation: ModelInvestigation | None = None
@@ -137,6 +140,8 @@ class History:
                 self.responsibility.release(fact.actor)
             case "incident.handed_over":
                 self.responsibility.hand_over(_handover(fact))
+            case kind if kind in RESPONDER_EVENTS:
+                self.requests[str(payload["id"])] = ResponderRequest.model_validate(payload)
             case "incident.edited" if payload["field"] == "severity":
                 self._rated(cast("Severity", payload["to"]), fact)
             case "incident.snoozed":
@@ -240,6 +245,7 @@ class History:
         if status in ("resolved", "closed"):
             self.ended, self.ended_since_snooze = [], True
             self.responsibility.end()
+            self.requests.clear()
             if self.closed_by_person:
                 self.responsibility.attended[None] = fact.sequence
             if until := fact.payload.get("silenced_until"):

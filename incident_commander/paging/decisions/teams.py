@@ -1,7 +1,7 @@
 """Determines which part of an incident a person acknowledges or hands over when several teams are being paged."""
 
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ...domain.base import IncidentId
 from ...store import Database
@@ -25,11 +25,20 @@ class Share:
         scope: The part, or None if it is the whole incident.
         others: The people, channels and schedules at the start of the chains that go on paging for other alerts.
         holder: The person who has acknowledged this part, or an empty string if nobody has.
+        answers: The requests for a responder that the person has yet to answer, each as its ID and their name in it.
+        only_answers: Whether the person was added as a responder and no route is paging them. Their acknowledgement
+            then leaves the incident and its escalations as they are.
     """
 
     scope: Scope | None = None
     others: tuple[str, ...] = ()
     holder: str = ""
+    answers: tuple[tuple[str, str], ...] = ()
+    only_answers: bool = False
+
+    def taking_over(self) -> "Share":
+        """Return this part for a person who has chosen to take it, even if they were only added as a responder."""
+        return replace(self, only_answers=False)
 
 
 WHOLE_INCIDENT = Share()
@@ -78,6 +87,17 @@ def share_in(plan: PagingPlan, responder: Responder) -> Share:
     For a person who was paged, these are the chains that paged them. For anybody else, they are the services that
     their role covers.
     """
+    share = _share_of_alerts(plan, responder)
+    named = ((each.request, each.recipient(responder.name, responder.channels)) for each in plan.responders.values())
+    asked = [(request, name) for request, name in named if name]
+    if not asked:
+        return share
+    is_paged = any(plan.routes[key].unseen for key in own_chains(plan, responder) & plan.routes.keys())
+    answers = tuple((request.id, name) for request, name in asked if name not in request.answered_by)
+    return replace(share, answers=answers, only_answers=not is_paged)
+
+
+def _share_of_alerts(plan: PagingPlan, responder: Responder) -> Share:
     teams = {key: each for key, each in plan.routes.items() if _notifies(each)}
     alerts = _active(teams.values()) or _firing(plan)
     chains = own_chains(plan, responder) & teams.keys()
@@ -107,7 +127,8 @@ def scope_of_all(plan: PagingPlan) -> Scope:
 def own_chains(plan: PagingPlan, responder: Responder) -> set[str]:
     """Return the keys of the routes that have paged a person, or that the person has acknowledged."""
     channels = set(responder.channels)
-    paged = (key for key, each in plan.paged.escalations.items() if not channels.isdisjoint(each.channels))
+    escalations = plan.paged.without_responders().escalations
+    paged = (key for key, each in escalations.items() if not channels.isdisjoint(each.channels))
     held = (key for key, each in plan.routes.items() if channels and each.holder == responder.name and not each.unseen)
     return {*(key.removeprefix(FALLBACK) for key in paged), *held}
 

@@ -12,7 +12,7 @@ from .history import Episode, History
 
 Change = Literal[
     "new", "back", "needs_person", "needs_approval", "acting", "fixed", "over", "worse", "cause", "service", "untaken",
-    "handed_over", "assigned", "model", "unreachable",
+    "handed_over", "assigned", "model", "unreachable", "responder",
 ]  # fmt: skip
 """The kinds of changes that cause a notification."""
 
@@ -102,6 +102,8 @@ def ends_quietly(known: NotifiedState | None, current: NotifiedState) -> bool:
 
     In that case only paging services such as PagerDuty are notified of the end.
     """
+    if known is not None and known.paged is not None and known.paged.of_responders:
+        return False
     was_investigated = known is not None and known.phase == "investigating"
     return was_investigated and current.phase == "over" and current.severity not in URGENT
 

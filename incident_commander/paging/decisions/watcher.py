@@ -139,7 +139,7 @@ class Watcher:
         for each in dispatches:
             plan = each.paging
             is_held = plan.holder or any(routed.holder and not routed.unseen for routed in plan.routes.values())
-            answered = pagers if plan.holder else pagers - plan.unanswered_channels
+            answered = pagers - (plan.waiting_responder_channels if plan.holder else plan.unanswered_channels)
             if is_held and answered and await queue_acknowledgement(self._database, each.incident.id, answered):
                 self._queued()
         self.looked_at = time.monotonic()

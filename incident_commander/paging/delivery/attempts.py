@@ -4,6 +4,7 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 
 from ...domain.base import IncidentId
+from ...domain.incident import Incident
 from ...domain.notification import Delivery, Notification, NotifiedState
 from ...store import Unit
 from ..channels import Channel
@@ -23,6 +24,14 @@ GIVEN_UP_AFTER = timedelta(hours=24)
 def is_due(delivery: Delivery, now: datetime) -> bool:
     """Return whether a delivery is due, or is scheduled so far ahead that the clock must have been set back."""
     return not now < delivery.next_at <= now + (LONGEST_RETRY if delivery.attempts else FIRST_RETRY)
+
+
+def is_dealt_with(delivery: Delivery, incident: Incident, known: NotifiedState | None) -> bool:
+    """Return whether a page is no longer needed. A page to a responder is needed until their own request ends."""
+    if incident.ended_at is not None:
+        return True
+    requests = known.paged.of_responders if known and known.paged else {}
+    return all(not requests[of.route].pages if of.route in requests else incident.taken_by for of in delivery.pages)
 
 
 async def record_attempt(

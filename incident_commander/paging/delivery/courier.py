@@ -21,7 +21,7 @@ from ..channels import Channel
 from ..channels.answers import Refusal
 from ..links import Links
 from ..routes.routing import RouteCriteria, Routing
-from .attempts import FIRST_RETRY, note_pages, note_repeating, record_attempt, withdraw
+from .attempts import FIRST_RETRY, is_dealt_with, note_pages, note_repeating, record_attempt, withdraw
 from .backlog import Backlog
 from .batch import MOST_TOGETHER, Waiting, fitting, list_batch, message_of, pager_batches, parts_of, urgent_batch
 from .pacing import Pace
@@ -210,8 +210,9 @@ class Courier:
             return False
         async with self._database.read(urgent=True) as unit:
             incidents = await unit.paging.states({batch[number].incident_id for number in failed})
-        dealt_with = {incident.id for incident, _ in incidents if incident.taken_by or incident.ended_at}
-        if stale := [(number, channel.name) for number in failed if batch[number].incident_id in dealt_with]:
+        states = {incident.id: (incident, known) for incident, known in incidents}
+        current = ((n, states[batch[n].incident_id]) for n in failed if batch[n].incident_id in states)
+        if stale := [(number, channel.name) for number, state in current if is_dealt_with(waiting[number][1], *state)]:
             async with self._database.write(urgent=True) as unit:
                 await withdraw(unit, stale, self._database.now())
         return bool(stale)

@@ -33,6 +33,7 @@ _FOR = {
     "incident": " for a service of this incident",
     "both incidents": " for a service of each incident",
     "target": " for the service that the action changes",
+    "service": " for this service",
     "silence": " for all services, or for the one service that the silence names",
     "risk": " for the service of this risk",
     "kill switch": "; to allow actions again, approver for all services",
@@ -124,6 +125,8 @@ async def _covers(unit: Unit, rights: Rights, right: Right, rule: Rule, fields: 
         known = await silences(unit, datetime.now(UTC))
         ended = [name for each in known if each.id == fields.get("silence") for name in each.services]
         return rights.has(right, ended if fields.get("do") == "end-silence" else [fields.get("service", "").strip()])
+    if rule.over == "service":
+        return rights.has(right, [fields.get("service", "").strip()])
     if rule.over == "risk":
         risk = await open_risk(unit.values, fields.get("risk", ""))
         return risk is not None and rights.has(right, [risk.original_service])

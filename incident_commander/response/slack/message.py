@@ -85,11 +85,11 @@ def question(asked: PendingApproval, page: str, others: Sequence[PendingApproval
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain(subject[:HEADER_CHARACTERS])},
         _link(page, asked.incident_id, asked.title, asked.severity),
-        *(_section(f"*{name}*\n{_escaped(told)}") for name, told in facts if told),
+        *(_section(f"*{name}*\n{escaped(told)}") for name, told in facts if told),
         _reason_field("deny" if asked.simulated else "deny or close"),
         {"type": "actions", "block_id": "answer", "elements": _buttons(asked)},
     ]
-    return {"text": _escaped(subject), "blocks": blocks}
+    return {"text": escaped(subject), "blocks": blocks}
 
 
 def proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
@@ -103,7 +103,7 @@ def proposal_notice(asked: PendingApproval, page: str) -> JsonObject:
         _reason_field("close"),
         {"type": "actions", "block_id": "answer", "elements": _take_and_close(value)},
     ]
-    return {"text": _escaped(subject), "blocks": blocks}
+    return {"text": escaped(subject), "blocks": blocks}
 
 
 def escalation(
@@ -118,7 +118,7 @@ def escalation(
     blocks: list[JsonValue] = [
         {"type": "header", "text": _plain("Needs you")},
         _link(page, incident.id, incident.title, incident.severity),
-        *([_section(f"*Why*\n{_escaped(why)}")] if why else []),
+        *([_section(f"*Why*\n{escaped(why)}")] if why else []),
         *_causes(diagnosis, opinion),
         _reason_field("close"),
         {
@@ -127,7 +127,7 @@ def escalation(
             "elements": _take_and_close(json.dumps({"incident_id": incident.id})),
         },
     ]
-    return {"text": _escaped(subject), "blocks": blocks}
+    return {"text": escaped(subject), "blocks": blocks}
 
 
 def escalation_list(incidents: Sequence[Incident], page: str) -> JsonObject:
@@ -143,7 +143,7 @@ def escalation_list(incidents: Sequence[Incident], page: str) -> JsonObject:
 
 def model_update(incident: Incident, opinion: ModelOpinion, page: str) -> JsonObject:
     """Build the message that reports a model's conclusion, as `for_message` returns it."""
-    said = _escaped(f"{quoted_opinion(opinion)} {checks_text(opinion)}")
+    said = escaped(f"{quoted_opinion(opinion)} {checks_text(opinion)}")
     return {"text": said, "blocks": [_section(said), _link(page, incident.id, incident.title, incident.severity)]}
 
 
@@ -181,7 +181,7 @@ def answer_message(exchange: Exchange, link: str) -> JsonObject:
 
 def announcement(outcome: str) -> JsonObject:
     """Return a reply that is visible to everyone. The original message and its buttons stay in place."""
-    return {"replace_original": False, "response_type": "in_channel", "text": _escaped(outcome)}
+    return {"replace_original": False, "response_type": "in_channel", "text": escaped(outcome)}
 
 
 def told(outcome: str, *, replace: bool) -> JsonObject:
@@ -191,8 +191,8 @@ def told(outcome: str, *, replace: bool) -> JsonObject:
     the button sees the reply.
     """
     if replace:
-        return {"replace_original": True, "text": _escaped(outcome)}
-    return {"replace_original": False, "response_type": "ephemeral", "text": _escaped(outcome)}
+        return {"replace_original": True, "text": escaped(outcome)}
+    return {"replace_original": False, "response_type": "ephemeral", "text": escaped(outcome)}
 
 
 def press_of(payload: JsonValue) -> Press:
@@ -209,18 +209,23 @@ def press_of(payload: JsonValue) -> Press:
         raise NotOurs("this payload is not from an Incident Commander button") from error
     if not about.plan and action.action_id not in ("take", "close"):
         raise NotOurs("this answer does not identify a plan")
-    name = "".join(filter(str.isprintable, sent.user.username or sent.user.name))[:LONGEST_NAME]
     typed = (sent.state.values.get(REASON) or {}).get(REASON) if sent.state else None
     return Press(
         incident_id=IncidentId(about.incident_id),
         plan=Digest(about.plan),
         pressed=action.action_id,
         user_id=sent.user.id,
-        by=f"{name} (Slack {sent.user.id})" if name else f"Slack {sent.user.id}",
+        by=slack_name(sent.user.username or sent.user.name, sent.user.id),
         reason=(typed.value if typed else None) or "",
         reply_to=sent.response_url,
         shown=about.shown,
     )
+
+
+def slack_name(username: str, user_id: str) -> str:
+    """Return the name under which the ledger records a Slack user."""
+    name = "".join(filter(str.isprintable, username))[:LONGEST_NAME]
+    return f"{name} (Slack {user_id})" if name else f"Slack {user_id}"
 
 
 class _About(BaseModel):
@@ -287,20 +292,20 @@ def _causes(diagnosis: Diagnosis | None, opinion: ModelOpinion | None) -> list[J
     found = list(_diagnosis(diagnosis, "Built-in checks" if leads else "Root cause")) if diagnosis else []
     if opinion is None:
         return found
-    said = _escaped(opinion_with_agreement(opinion))
+    said = escaped(opinion_with_agreement(opinion))
     return [_section(f"*Root cause*\n{said}"), *found] if leads else [*found, _section(said)]
 
 
 def _diagnosis(diagnosis: Diagnosis, heading: str) -> Iterator[JsonValue]:
-    yield _section(f"*{heading}*\n{_escaped(diagnosis_paragraph(diagnosis))}")
+    yield _section(f"*{heading}*\n{escaped(diagnosis_paragraph(diagnosis))}")
     if defect := diagnosis.defect:
-        yield _section(f"*Fix*\n{_escaped(one_line(defect.fix, LONGEST_SENTENCE))}")
+        yield _section(f"*Fix*\n{escaped(one_line(defect.fix, LONGEST_SENTENCE))}")
         if defect.command:
             yield _command(defect.command)
 
 
 def _command(command: str) -> JsonValue:
-    code = f"```{_escaped(command)}```"
+    code = f"```{escaped(command)}```"
     return _section(code if fits_a_message(command) and len(code) <= FIELD_CHARACTERS else NO_COMMAND)
 
 
@@ -322,7 +327,7 @@ def _reason_field(needed_to: str) -> JsonValue:
 
 
 def _link(page: str, incident_id: str, title: str, severity: str) -> JsonValue:
-    return _section(f"<{page_of(page, incident_id)}|{_escaped(one_line(title))}> ({_escaped(severity)})")
+    return _section(f"<{page_of(page, incident_id)}|{escaped(one_line(title))}> ({escaped(severity)})")
 
 
 def _plain(written: str) -> JsonObject:
@@ -330,13 +335,13 @@ def _plain(written: str) -> JsonObject:
 
 
 def _bounded(written: str) -> JsonObject:
-    return _plain(_escaped(written)[:FIELD_CHARACTERS])
+    return _plain(escaped(written)[:FIELD_CHARACTERS])
 
 
 def _section(written: str) -> JsonValue:
     return {"type": "section", "text": {"type": "mrkdwn", "text": written[:FIELD_CHARACTERS], "verbatim": True}}
 
 
-def _escaped(written: str) -> str:
+def escaped(written: str) -> str:
     """Escape text that Slack would interpret as links, mentions or commands."""
     return written.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")

@@ -5,6 +5,7 @@ import reflex as rx
 from ...views.pages.address import PATHS
 from ..components.browser import WallSwitch
 from ..components.icons import icon
+from ..ops.declaring import declare_button
 from ..ops.demo import demo_button, demo_panel
 from ..ops.incident_list import incident_list
 from ..ops.list_search import list_tabs
@@ -57,6 +58,7 @@ def dashboard_buttons() -> rx.Component:
         WallSwitch.create(icon("monitor")),
         rx.cond(LiveState.only_practice, _connect()),
         rx.cond(is_beside_outage, to_demo, rx.cond(LiveState.tiles, demo_button("secondary"))),
+        declare_button(),
         class_name="buttons",
     )
 

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
@@ -25,6 +26,7 @@ from ...response.assignment import assign, can_be_told, hand_over, release
 from ...response.people import edits, pins, requests
 from ...response.people.hints import hint
 from ...response.people.permission import incident_named
+from ...response.responders import ResponderAsked, add_responder
 from ...views.learning import label_notice
 from ...views.limited import Within
 from ...views.operations import Operations
@@ -74,6 +76,9 @@ async def carry_out(
             return Done(f"{(await end_silence(database, by, form['silence'])).subject}: no longer silenced.")
         case "take" | "hand-over":
             return await _assign(operations, key, entitlement, form)
+        case "add-responder":
+            wanted = ResponderAsked(name=form["name"], message=form["message"])
+            return Done((await add_responder(database, routing, key, by, wanted)).notice)
         case "note":
             await edits.note(database, key, by, requests.NoteAsked(text=form["text"]))
             return Done("Added the note to the timeline.")
@@ -207,7 +212,11 @@ async def _assign(operations: Operations, key: IncidentId, entitlement: Entitlem
             else "They have no channel of their own, so notify them yourself."
         )
         return Done(f"Handed over to {name}. {paged}", undo)
+    if form["take_over"] or form["restore"]:
+        share = share.taking_over()
     await assign(database, routing, key, name, by, reason, share=share)
+    if share.only_answers:
+        return Done("You have joined as a responder. To take over the incident, select More, then Take over.")
     if share.others:
         return Done(f"Acknowledged for your team. Paging continues for {some_of(share.others, 3)}.", undo)
     return Done("Acknowledged." if name == by else f"The incident is assigned to {name} again.", undo)
@@ -215,10 +224,12 @@ async def _assign(operations: Operations, key: IncidentId, entitlement: Entitlem
 
 async def _share(entitlement: Entitlement, key: IncidentId, *, all_teams: bool) -> Share:
     database, routing = entitlement.database, entitlement.routing
-    share = await share_of(database, routing, key, Responder() if all_teams else entitlement.responder)
-    if all_teams:
-        await entitlement.to_take(key, share)
-    return share
+    own = await share_of(database, routing, key, entitlement.responder)
+    if not all_teams:
+        return own
+    whole = await share_of(database, routing, key, Responder())
+    await entitlement.to_take(key, whole)
+    return replace(whole, answers=own.answers)
 
 
 async def _regroup(operations: Operations, key: IncidentId, entitlement: Entitlement, form: Form) -> Done:

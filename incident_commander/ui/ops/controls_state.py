@@ -60,7 +60,7 @@ class ControlState(OperatorState):
             await operations.approvals.answer(incident, plan, "denied", by, reason)
             if _field(form, "take"):
                 routing = operations.notifications.routing
-                await acknowledge(operations.database, routing, incident, _responder(operations, by))
+                await acknowledge(operations.database, routing, incident, _responder(operations, by), takes_over=True)
             return f"Denied by {by}. The agents will not run this plan."
 
         await act(self, APPROVALS, work)

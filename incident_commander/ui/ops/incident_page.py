@@ -12,6 +12,7 @@ from ..reflex_internals import by_row
 from . import decision, incident, learning, people, review
 from .ai import ai_of_incident
 from .approvals import approvals
+from .declaring import declaration_result
 from .file_diffs import changed_files
 from .firing import alerts
 from .frame import live_page, message
@@ -19,6 +20,7 @@ from .incident_list import when
 from .investigate.browser import FirstTab, OpeningTab
 from .investigate.tab import investigate
 from .now import explanation, now
+from .responders import VIEWER_IS_ASKED
 from .state import LiveState
 from .suggestions import order_dialog, suggestions
 
@@ -31,6 +33,7 @@ def one_incident() -> rx.Component:
     shown = rx.el.div(
         TabTitle.create(text=LiveState.head.title),
         _head(),
+        declaration_result(),
         approvals(),
         changed_files(),
         _tabs(),
@@ -90,7 +93,7 @@ def _acknowledge() -> rx.Component:
     head = LiveState.head
     style = rx.cond(head.asks, "secondary acknowledge", "primary acknowledge")
     return rx.cond(
-        head.taken_by == "",
+        (head.taken_by == "") | VIEWER_IS_ASKED,
         people.command(people.label("hand", "Acknowledge"), "take", style),
         rx.el.span(people.label("check", "Acknowledged"), class_name="acknowledge"),
     )

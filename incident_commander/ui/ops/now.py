@@ -20,6 +20,7 @@ from .investigate.clues import clues_panel
 from .investigate.model_steps import model_at_work
 from .learning import cause_controls
 from .people import add_note
+from .responders import responders
 from .state import LiveState
 from .suggestions import suggestions
 
@@ -38,7 +39,13 @@ def now() -> rx.Component:
     return rx.el.div(
         rx.el.div(_answers(), suggestions(first_screen=True), _plots(), _topology(), firing(), class_name="column"),
         rx.el.div(
-            _why(), changed, latest, rx.cond(LiveState.about.kind != "fix", ask()), checking, class_name="column"
+            responders(),
+            _why(),
+            changed,
+            latest,
+            rx.cond(LiveState.about.kind != "fix", ask()),
+            checking,
+            class_name="column",
         ),
         class_name="main-and-side",
     )
@@ -79,6 +86,9 @@ def _answers() -> rx.Component:
             rx.el.div(icon("triangle-alert"), rx.el.p(answers.warning), class_name="callout", data_tone="warn"),
         ),
         rx.el.dl(
+            rx.cond(
+                answers.declarations, fact("Declared by", rx.foreach(answers.declarations, lambda each: rx.el.p(each)))
+            ),
             rx.cond(answers.firing != "", fact("Alerts", answers.firing)),
             rx.cond(LiveState.about.kind == "fix", fact("Risk", answers.what), fact("Root cause", _cause())),
             fact("Started", answers.began),

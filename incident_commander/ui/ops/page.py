@@ -11,6 +11,7 @@ from ..dashboard.layout import dashboard, dashboard_buttons, introduction
 from . import controls
 from .ai import ai
 from .backtest import backtest, shadow
+from .declaring import declare_dialog
 from .frame import live_page, page_title
 from .incident_list import incident_list
 from .memory import memory
@@ -23,7 +24,11 @@ from .state import LiveState
 def ops() -> rx.Component:
     """Render the dashboard: the incidents, and the agents at work."""
     return live_page(
-        PATHS["list"], status_band(), page_title("Operations", introduction(), dashboard_buttons()), dashboard()
+        PATHS["list"],
+        status_band(),
+        page_title("Operations", introduction(), dashboard_buttons()),
+        dashboard(),
+        declare_dialog(),
     )
 
 

@@ -26,9 +26,10 @@ from ..operator import TOAST, OperatorState
 from .bulk.controls import silence_incidents
 from .commands import DURATIONS
 from .dialog_fields import action_fields, close_fields, no_actions, resolve_fields
-from .people_choice import colleague_field, hand_over_opener
+from .people_choice import colleague_field, colleagues_opener, responder_field
 from .people_state import PeopleState
 from .picker import choices, picker_opener, search_field
+from .responders import VIEWER_HAS_JOINED
 from .silence_preview import look_again, silence_preview
 from .state import LiveState
 
@@ -81,11 +82,12 @@ def menu() -> rx.Component:
     head, about = LiveState.head, LiveState.about
     while_open = rx.fragment(
         rx.cond(
-            (head.taken_by != "") & (head.taken_by != OperatorState.operator),
-            command(label("hand", "Take over"), "take", ""),
+            ((head.taken_by != "") | VIEWER_HAS_JOINED) & (head.taken_by != OperatorState.operator),
+            command(label("hand", "Take over"), "take", "", take_over="yes"),
         ),
         rx.cond(head.taken_by == "", command(label("hand", "Acknowledge for all teams"), "take", "", all_teams="yes")),
-        hand_over_opener(label("user-round-plus", "Hand over")),
+        colleagues_opener(label("user-round-plus", "Add a responder"), "add-responder"),
+        colleagues_opener(label("arrow-right-left", "Hand over"), "hand-over"),
         rx.cond(
             about.snoozed != "",
             command(label("alarm-clock-off", "End the snooze"), "snooze", ""),
@@ -125,6 +127,14 @@ def dialogs() -> rx.Component:
     )
     new = option("other", "", "A new incident", rx.el.small("The alert is split off and investigated separately."))
     return rx.fragment(
+        command_dialog(
+            "add-responder",
+            "Add a responder",
+            responder_field(),
+            field("Message (optional)", "message", max_length=300),
+            muted("They are paged immediately. The incident is not handed over, and its escalation does not change."),
+            button="Page responder",
+        ),
         command_dialog(
             "hand-over",
             "Hand over",

@@ -1,12 +1,19 @@
-"""The choice of the colleague to whom an incident is handed over. The people who are on call come first."""
+"""The choice of a colleague to hand over to or to add as a responder. The people who are on call come first."""
+
+from datetime import datetime
 
 import reflex as rx
 
 from ...domain.base import Value
+from ...domain.texts.messages import some_of
+from ...paging.routes.routing import Routing
+from ...response.responders import responder_names
 from ..components.dialogs import opener
 from ..components.operator import field, may
 from ..operator import CALLER, OperatorState
 from ..services import running
+
+_MAX_NAMES = 3
 
 
 class Colleague(Value):
@@ -17,9 +24,10 @@ class Colleague(Value):
 
 
 class ColleaguesState(OperatorState):
-    """The people to whom the viewer can hand over."""
+    """The people to whom the viewer can hand over, and the schedules and other names that can also be responders."""
 
     colleagues: list[Colleague] = []
+    groups: list[Colleague] = []
 
     @rx.event()
     def look(self) -> None:
@@ -33,17 +41,19 @@ class ColleaguesState(OperatorState):
             Colleague(name=name, label=f"{name} (on call)" if name in on_call else name)
             for name in sorted(names, key=lambda name: (name not in on_call, name.casefold()))
         ]
+        groups = (name for name in responder_names(routing) if not _is_person(routing, name))
+        self.groups = [Colleague(name=name, label=_group_label(routing, name, now)) for name in groups]
 
 
-def hand_over_opener(label: rx.Component) -> rx.Component:
-    """Render the button that opens the dialog and loads the colleagues. A visitor signs in first."""
+def colleagues_opener(label: rx.Component, dialog: str) -> rx.Component:
+    """Render the button that opens a dialog and loads the colleagues. A visitor signs in first."""
     return rx.cond(
         OperatorState.operator == "",
-        opener(label, "operator", "", action="hand-over"),
+        opener(label, "operator", "", action=dialog),
         rx.cond(
             may("read"),
-            opener(label, "hand-over", "", ColleaguesState.look, action="hand-over"),
-            opener(label, "hand-over", ""),
+            opener(label, dialog, "", ColleaguesState.look, action=dialog),
+            opener(label, dialog, ""),
         ),
     )
 
@@ -60,3 +70,32 @@ def colleague_field() -> rx.Component:
         rx.el.label(rx.el.span("To"), people, class_name="wide"),
         field("To", "to", max_length=64, placeholder="A name, or empty to remove the acknowledgement"),
     )
+
+
+def responder_field() -> rx.Component:
+    """Render a list of everybody who can be added as a responder. Nobody is preselected."""
+
+    def group(label: str, names: list[Colleague]) -> rx.Component:
+        options = rx.foreach(names, lambda each: rx.el.option(each.label, value=each.name))
+        return rx.cond(names, rx.el.optgroup(options, label=label))
+
+    has_any = rx.Var.create(ColleaguesState.colleagues).bool() | rx.Var.create(ColleaguesState.groups).bool()
+    names = rx.el.select(
+        rx.el.option(rx.cond(has_any, "Choose a person or a schedule", "Nobody else can be paged"), value=""),
+        group("People", ColleaguesState.colleagues),
+        group("Schedules and groups", ColleaguesState.groups),
+        name="name",
+        required=True,
+    )
+    return rx.el.label(rx.el.span("Responder"), names, class_name="wide")
+
+
+def _is_person(routing: Routing, name: str) -> bool:
+    return routing.named[name].is_person if name in routing.named else name in routing.directory.unlisted
+
+
+def _group_label(routing: Routing, name: str, now: datetime) -> str:
+    if name in routing.named:
+        return f"{name} (shared channel)"
+    recipients = [each.name for each in routing.recipients_of(name, now)]
+    return f"{name} ({some_of(recipients, _MAX_NAMES) or 'nobody can be paged now'})"

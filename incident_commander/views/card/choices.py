@@ -55,6 +55,11 @@ def offer_for(
     if incident.ended_at is not None:
         return Offer(f"This incident is {incident.status}. There is nothing to acknowledge.", onward, is_done=True)
     own, what, others = f"?seen={newest}", "this incident", ""
+    if share.only_answers and share.answers:
+        state = "You were added as a responder. If you acknowledge, you do not take over the incident."
+        return Offer(state, (Choice(f"Acknowledge as {person}", own, "post"), *onward))
+    if share.only_answers and share.holder != person:
+        return Offer("You have joined as a responder, and will get updates.", onward, is_done=True)
     rest = onward
     if share.others:
         what, others = "for your team", f"This incident also pages {some_of(share.others, MOST_NAMES)}."

@@ -63,6 +63,11 @@ class IncidentData:
         return not saw and self.record.incident.risk is None and (unconnected or lacked_telemetry(self.record))
 
     @property
+    def open_declarations(self) -> int:
+        """The number of firing alerts that stand for a person's declaration."""
+        return sum(each.is_declared and each.status == "firing" for each in self.alerts)
+
+    @property
     def services(self) -> tuple[str, ...]:
         """The service at fault, the services that have alerts, and any other affected services."""
         found = self.record.diagnosis

@@ -31,10 +31,11 @@ from ...paging.incident_text import (
     phase_of,
 )
 from ..alerts import LinkRow, day_and_time, firing_count, link_rows
-from ..local_times import BY_MODEL, ModelText, Verbatim
+from ..local_times import BY_MODEL, VERBATIM, ModelText, Verbatim
 from .address import incident_href
 from .inaction import METRICS, Obstacle, obstacle
 from .incident_data import IncidentData
+from .responders import declarations
 
 _WITHOUT_FIX: dict[Outcome, str] = {
     "cause": "The model proposes no fix, because no available action fits its cause.",
@@ -50,6 +51,7 @@ class AnswersView(Value):
     """The answers to the main questions about an incident, as texts. An empty answer is not shown.
 
     Attributes:
+        declarations: Each person who declared the incident, with what they wrote.
         what: The title of the diagnosis, and how certain it is.
         quotations: The measurements or log lines that `what` rests on.
         missing: What could not be read, if the cause is not known.
@@ -69,6 +71,7 @@ class AnswersView(Value):
             not moved.
     """
 
+    declarations: Annotated[tuple[str, ...], VERBATIM] = ()
     firing: Verbatim = ""
     what: str = ""
     quotations: tuple[str, ...] = ()
@@ -100,6 +103,7 @@ def answers_view(data: IncidentData) -> AnswersView:
     over = record.incident.ended_at is not None
     successor, defect = _successor(record), defect_to_fix(record)
     view = AnswersView(
+        declarations=declarations(data.alerts),
         firing=_firing(data),
         what=_cause(data),
         quotations=quotations_beyond_alert(record.diagnosis),
@@ -133,8 +137,8 @@ def _of_risk(record: IncidentRecord, risk: Risk) -> AnswersView:
 
 def _firing(data: IncidentData) -> str:
     """Return the number of firing alerts and the text of the most severe alert."""
-    firing = [alert for alert in data.alerts if alert.status == "firing"]
-    if not (count := firing_count(data.counts)) or not firing:
+    firing = [alert for alert in data.alerts if alert.status == "firing" and not alert.is_declared]
+    if not (count := firing_count(data.counts) - data.open_declarations) or not firing:
         return ""
     worst = min(firing, key=lambda alert: SEVERITIES.index(alert.severity))
     said = text.full_stop(one_line(worst.annotations.get("summary", "").strip() or worst.name, 160))

@@ -46,6 +46,7 @@ from .incident_data import IncidentData
 from .incident_list import incident_list
 from .incident_row import IncidentRow, incident_rows
 from .postmortem import postmortem_view
+from .responders import responders_view
 from .results import period_tab
 from .risks import Risks
 from .tabs import selected_tab
@@ -201,6 +202,8 @@ class Pages:
                 tracker=operations.action_items.tracker,
             )
         view |= top_view(data, datetime.now(UTC), operations.manual.silence)
+        routing = operations.notifications.routing
+        view |= OpsView(responders=responders_view(data.record, routing, is_signed_in=address.is_signed_in))
         view |= selected_tab(data, address, operations.rule, pins)
         return with_local_times(view, incident.began_at)
 

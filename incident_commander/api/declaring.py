@@ -1,0 +1,43 @@
+"""The routes that declare an incident and add a responder to one."""
+
+from fastapi import APIRouter, Request
+
+from ..domain.base import IncidentId
+from ..response.declaring import Declaration, Declared, declare
+from ..response.people.assignees import UnknownPerson
+from ..response.responders import ResponderAdded, ResponderAsked, add_responder
+from .body import body_of, read_as
+from .incidents import IncidentKey
+from .operators import GUARDED, Acting, incident_refusals
+from .problems import Refused
+from .services import ApiServices
+
+
+def declaring_router(services: ApiServices) -> APIRouter:
+    """Create the routes `POST /api/incidents` and `POST /api/incidents/{incident_id}/responders`."""
+    router = APIRouter(tags=["incidents"])
+
+    @router.post(
+        "/api/incidents",
+        responses=GUARDED,
+        summary="Declare an incident; sending the same request again does not open another one",
+        openapi_extra=body_of(Declaration),
+    )
+    async def declare_incident(request: Request, operator: Acting) -> Declared:
+        asked = await read_as(Declaration, request)
+        return await declare(services.database, services.intake, services.routing, operator.name, asked)
+
+    @router.post(
+        "/api/incidents/{incident_id}/responders",
+        responses=incident_refusals("The incident has ended."),
+        summary="Page a person or a schedule without handing the incident over",
+        openapi_extra=body_of(ResponderAsked),
+    )
+    async def add_incident_responder(incident_id: IncidentKey, request: Request, operator: Acting) -> ResponderAdded:
+        asked, key = await read_as(ResponderAsked, request), IncidentId(incident_id)
+        try:
+            return await add_responder(services.database, services.routing, key, operator.name, asked)
+        except UnknownPerson as error:
+            raise Refused(422, "name", asked.name, str(error), "choose somebody who can be paged now") from error
+
+    return router

@@ -1,0 +1,122 @@
+"""`incident-commander incident declare` and `add-responder`. They write to the database, and the server pages."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import Annotated, TypeVar
+
+import typer
+from pydantic import BaseModel, ValidationError
+
+from ..actions.policy import DenyAll
+from ..connections import routing_of, service_names, sources_of
+from ..domain.alert import Severity
+from ..domain.base import IncidentId, RunId
+from ..domain.ports import Environment
+from ..domain.settings import Settings, read_settings
+from ..ingest import Intake
+from ..onboarding.saved import load_saved
+from ..operating.logs import log_to_stderr
+from ..paging.incident_text import page_of
+from ..paging.routes.routing import Routing
+from ..response.declaring import Declaration, Declared, declare
+from ..response.people.assignees import UnknownPerson
+from ..response.people.permission import incident_named
+from ..response.responders import ResponderAdded, ResponderAsked, add_responder
+from ..store import Database, UnknownIncident
+from ..store.manual_changes import NotPossible
+from ..telemetry.recorded_changes import RecordedChanges
+from ..telemetry.sources import connected
+from ..views.case_text import printable
+from .checks.notifications import has_leader, stored_state
+from .exits import exit_on, fail
+from .installed import on_database, person
+from .options import AsJson, By
+
+M = TypeVar("M", bound=BaseModel)
+
+_NOT_DECLARED, _NOT_ADDED = "No incident was declared", "No responder was added"
+
+
+def declare_command(
+    title: Annotated[str, typer.Argument(help="What is wrong.")],
+    service: Annotated[str, typer.Option(help="The affected service, which selects the route.")],
+    severity: Annotated[Severity, typer.Option(help="The severity. Nobody is paged for a low one.")],
+    description: Annotated[str, typer.Option(help="What else the person on call should know.")] = "",
+    by: By = "",
+    as_json: AsJson = False,
+) -> None:
+    """Declare an incident. It pages by the routes, and stays open until a person resolves it."""
+    log_to_stderr()
+    fields = {"title": title, "service": service, "severity": severity, "description": description}
+    asked, settings = _validated(Declaration, fields, _NOT_DECLARED), read_settings()
+    with exit_on(NotPossible, what=_NOT_DECLARED):
+        declared = on_database(_NOT_DECLARED, partial(_declare, settings, person(by), asked))
+    link = page_of(f"{settings.resolved_public_url()}/ops", declared.incident_id)
+    typer.echo(declared.model_dump_json() if as_json else f"{printable(declared.notice)}\n{link}")
+
+
+def add_responder_command(
+    incident: Annotated[str, typer.Argument(help="The incident's ID or link.")],
+    name: Annotated[str, typer.Argument(help="A person, a schedule, or any other name that a route can notify.")],
+    message: Annotated[str, typer.Option(help="What you need from them. It is included in the page.")] = "",
+    by: By = "",
+) -> None:
+    """Page a person or a schedule about an incident, without handing it over."""
+    asked = _validated(ResponderAsked, {"name": name, "message": message}, _NOT_ADDED)
+    key = incident_named(incident if incident.isprintable() else ascii(incident))
+    with exit_on(NotPossible, UnknownIncident, UnknownPerson, what=_NOT_ADDED):
+        added = on_database(_NOT_ADDED, partial(_add_responder, read_settings(), key, person(by), asked))
+    typer.echo(printable(added.notice))
+
+
+@dataclass(frozen=True, slots=True)
+class _OnlyLive:
+    """Implements the Environments port for alerts that belong to no practice run."""
+
+    live: Environment
+
+    async def environment(self, run: RunId | None) -> Environment:
+        return self.live
+
+
+async def _declare(settings: Settings, by: str, asked: Declaration, database: Database) -> Declared:
+    routing, reported = await _routing(settings, database), RecordedChanges(database)
+    connect = partial(sources_of, settings, reported, reported.deploys_before, await load_saved(database, settings))
+    async with connected(connect, DenyAll()) as live:
+        intake = Intake(database, _OnlyLive(live), _left_to_server, service_names(settings))
+        declared = await declare(database, intake, routing, by, asked)
+    await _warn_without_server(database)
+    return declared
+
+
+async def _add_responder(
+    settings: Settings, key: IncidentId, by: str, asked: ResponderAsked, database: Database
+) -> ResponderAdded:
+    added = await add_responder(database, await _routing(settings, database), key, by, asked)
+    await _warn_without_server(database)
+    return added
+
+
+async def _routing(settings: Settings, database: Database) -> Routing:
+    """Return the routes with their calendars, overrides and personal channels, as the server sees them."""
+    routing = routing_of(settings, await load_saved(database, settings))
+    await stored_state(settings, routing)
+    return routing
+
+
+async def _left_to_server(_: IncidentId) -> None:
+    """Start no investigation here. The server finds the new incident in the database."""
+
+
+async def _warn_without_server(database: Database) -> None:
+    if not await has_leader(database):
+        typer.echo("Warning: No server is running, so nobody is paged until one starts.", err=True)
+
+
+def _validated(model: type[M], fields: Mapping[str, str], what: str) -> M:
+    try:
+        return model.model_validate(fields)
+    except ValidationError as invalid:
+        first = invalid.errors()[0]
+        fail(f"{what}. Check the {first['loc'][0]}: {first['msg'].removeprefix('Value error, ')}.")

@@ -1,0 +1,88 @@
+"""Says in a sentence who is paged first for an alert, or why nobody is."""
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import NamedTuple
+
+from ...domain.alert import URGENT, Alert
+from ...domain.base import Fingerprint, IncidentId
+from ...domain.manual import Silence
+from ...domain.texts import wording as text
+from ...domain.texts.messages import some_of
+from ...ingest.events import alert_payload
+from ...store import Database
+from ..routes.routing import Chain, Routing
+from ..silenced import covers
+from .conditions import Condition, Conditions
+from .due_pages import page
+from .histories import paging_inputs
+
+_MAX_NAMES = 5
+
+
+class Outlook(NamedTuple):
+    """Whether anybody is paged for an alert, and a sentence that says who, or why not."""
+
+    pages: bool
+    sentence: str
+
+
+def outlook_of_new(alert: Alert, routing: Routing, silences: Sequence[Silence], now: datetime) -> Outlook:
+    """Return who would be paged if an alert opened a new incident now."""
+    condition = Conditions().of(alert_payload(alert, "") | {"alert": alert.model_dump(mode="json")})
+    return _outlook(condition, routing, [each for each in silences if not each.incident], now)
+
+
+async def outlook_in(database: Database, routing: Routing, incident_id: IncidentId, alert: Fingerprint) -> Outlook:
+    """Return who is paged for one alert of an incident. Raises UnknownIncident."""
+    async with database.read(urgent=True) as unit:
+        now = database.now()
+        incident, history, known, silences, _ = await paging_inputs(unit, routing, incident_id, now)
+    episode = next((each for each in history.firing.values() if alert in each.alerts), None)
+    if episode is None or incident.ended_at is not None:
+        return _nobody("the incident has already ended")
+    usual = _outlook(episode.condition, routing, [each for each in silences if each.applies_to(incident)], now)
+    if not usual.pages:
+        return usual
+    plan = page(incident, history, known, routing, silences, now)
+    routes = [each for each in plan.routes.values() if episode in each.active]
+    if not routes:
+        return _nobody("the incident is snoozed")
+    if not any(episode in each.unseen for each in routes):
+        return _nobody(f"{routes[0].holder} has already acknowledged the incident")
+    if handover := next((each.handover for each in routes if each.handover), None):
+        return Outlook(True, f"The incident is being handed over to {handover.to}.")
+    if any(other.began < episode.began for each in routes for other in each.unseen if each.lead is other):
+        return Outlook(True, "The people on its route have already been notified, and nobody has acknowledged it yet.")
+    return usual
+
+
+def _outlook(condition: Condition, routing: Routing, silences: Sequence[Silence], now: datetime) -> Outlook:
+    if condition.severity == "low":
+        return _nobody("the severity is low")
+    if silence := next((each for each in silences if covers(each, condition.criteria)), None):
+        return _nobody(f"{silence.by} has set a silence until {silence.ends_at:%d %b %H:%M} UTC")
+    routes = routing.routes_for(condition.criteria, now)
+    chains = [routing.chain(each, now, condition.severity) for each in routes]
+    verb = "pages" if condition.severity in URGENT else "notifies"
+    if names := [*dict.fromkeys(each.name for chain in chains for each in chain.steps[0])]:
+        return Outlook(True, f"This {verb} {some_of(names, _MAX_NAMES)}.")
+    if routing.file is None and routing.always:
+        return Outlook(True, "This notifies the channels that get every incident.")
+    if routing.file is None:
+        return _nobody("no routes or channels are set up")
+    return _nobody("a route mutes this incident") if all(each.mutes for each in routes) else _later(chains[0])
+
+
+def _later(chain: Chain) -> Outlook:
+    """Describe a chain whose first step has nobody."""
+    if chain.waits_until is not None:
+        return Outlook(False, f"Nobody is paged until the next shift begins ({chain.waits_until:%d %b %H:%M} UTC).")
+    if names := [each.name for each in next(filter(None, chain.steps), ())]:
+        wait = text.duration(chain.wait.total_seconds())
+        return Outlook(False, f"Nobody is paged now. After {wait}, this pages {some_of(names, _MAX_NAMES)}.")
+    return _nobody("nobody on the route can be reached")
+
+
+def _nobody(reason: str) -> Outlook:
+    return Outlook(False, f"Nobody is paged, because {reason}.")

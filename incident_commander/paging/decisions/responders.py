@@ -1,0 +1,62 @@
+"""Decides which pages are due for a request for a responder. No acknowledgement, snooze or silence holds them back."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from ...domain.notification import Escalation
+from ...domain.responders import ResponderRequest
+from ..routes.routing import Chain, Recipient, Routing, first_channels
+from .escalation import ChainProgress, walk
+
+ROUNDS = 3
+"""How many times a responder is paged through all their contacts before the request counts as unanswered."""
+ROUND_WAIT = timedelta(minutes=5)
+"""The time between the last page of one round and the next round."""
+
+
+@dataclass(frozen=True, slots=True)
+class AskedResponders:
+    """A request, and those of its recipients who can still be reached."""
+
+    request: ResponderRequest
+    recipients: tuple[Recipient, ...]
+
+    @classmethod
+    def of(cls, request: ResponderRequest, routing: Routing) -> "AskedResponders":
+        """Look up a request's recipients in the current routes."""
+        found = (routing.named.get(name) or routing.directory.unlisted.get(name) for name in request.recipients)
+        return cls(request, tuple(each for each in found if each is not None and each.is_reachable))
+
+    @property
+    def audience(self) -> tuple[str, ...]:
+        """The channels that get updates: those of the people who have answered, and the shared channels."""
+        answered = self.request.answered_by
+        return first_channels(each for each in self.recipients if each.name in answered or not each.is_person)
+
+    @property
+    def waiting_channels(self) -> set[str]:
+        """The channels whose pages nobody has answered yet."""
+        is_waiting = self.request.state == "waiting"
+        return {name for each in self.recipients for name in each.channels} if is_waiting else set()
+
+    def recipient(self, name: str, channels: Iterable[str]) -> str:
+        """Return the recipient who has this name or one of these channels, or an empty string if there is none."""
+        own = set(channels)
+        with_channel = (each.name for each in self.recipients if not own.isdisjoint(each.channels))
+        return name if name in self.request.people else next(with_channel, "")
+
+
+def progress_of(asked: AskedResponders, escalation: Escalation, now: datetime) -> ChainProgress | None:
+    """Return the pages that a waiting request should have sent by `now`, or None if its last round has ended.
+
+    A request that has only shared channels is sent once, and never ends as unanswered.
+    """
+    if not asked.request.people:
+        return walk(Chain((asked.recipients,), ROUND_WAIT, 1), escalation.pages, now, urgent=True)
+    if not asked.recipients:  # they may get a channel again
+        progress, longest = ChainProgress(now), ROUNDS * ROUND_WAIT
+        return None if progress.has_come(escalation.started_at + longest, longest) else progress
+    # The request ends when one more round would begin, so that there is time to answer the last one.
+    progress = walk(Chain((asked.recipients,), ROUND_WAIT, ROUNDS + 1), escalation.pages, now, urgent=True)
+    return None if any(each.step >= ROUNDS for each in progress.owed) else progress

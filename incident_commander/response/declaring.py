@@ -1,0 +1,94 @@
+"""Declares an incident by hand. The pages, Slack, the API and the command line all call `declare`."""
+
+from typing import Annotated, Literal
+
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StringConstraints
+
+from ..access.form_fields import filled, plain_text, single_line
+from ..domain.alert import Severity
+from ..ingest import AlertOutcome, Intake
+from ..ingest.declared import declared_alert
+from ..paging.decisions.outlook import outlook_in
+from ..paging.routes.routing import Routing
+from ..store import Database
+from ..store.manual_changes import NotPossible
+
+MAX_TITLE_CHARACTERS = 150
+MAX_SERVICE_CHARACTERS = 100
+MAX_DESCRIPTION_CHARACTERS = 2000
+
+_ONE_LINE, _FILLED = AfterValidator(single_line), AfterValidator(filled)
+_Title = Annotated[str, StringConstraints(max_length=MAX_TITLE_CHARACTERS), _ONE_LINE, _FILLED]
+_Service = Annotated[str, StringConstraints(max_length=MAX_SERVICE_CHARACTERS), _ONE_LINE, _FILLED]
+_Description = Annotated[str, StringConstraints(max_length=MAX_DESCRIPTION_CHARACTERS), AfterValidator(plain_text)]
+
+Became = Literal["opened", "joined", "reopened", "repeated"]
+_NOTICES: dict[Became, str] = {
+    "opened": "Declared the incident “{title}”.",
+    "joined": "Your declaration was added to the open incident “{title}”.",
+    "reopened": "Your declaration reopened the incident “{title}”.",
+    "repeated": "You have already declared this, as the incident “{title}”.",
+}
+
+
+class Declaration(BaseModel):
+    """A request to declare an incident."""
+
+    model_config = ConfigDict(extra="forbid")
+
+    title: _Title = Field(description="What is wrong.")
+    service: _Service = Field(description="The affected service, which selects the route.")
+    severity: Severity
+    description: _Description = Field(default="", description="What else the person on call should know.")
+
+
+class Declared(BaseModel):
+    """The incident that a declaration belongs to.
+
+    Attributes:
+        became: `joined` if the declaration was grouped with an open incident, and `repeated` if the same person had
+            already made it.
+        pages: Whether anybody is paged. If not, `paging` says why.
+    """
+
+    incident_id: str
+    title: str
+    became: Became
+    pages: bool
+    paging: str
+
+    @property
+    def notice(self) -> str:
+        """The result, in words for the person who declared the incident."""
+        return f"{_NOTICES[self.became].format(title=self.title)} {self.paging}"
+
+
+async def declare(database: Database, intake: Intake, routing: Routing, by: str, asked: Declaration) -> Declared:
+    """Store a declaration as an alert, which is then grouped, paged and investigated like any other.
+
+    Raises:
+        Overloaded: Too many alerts are being processed, so nothing was stored.
+        NotPossible: The alert could not be stored.
+    """
+    alert = declared_alert(asked.title, asked.service, asked.severity, asked.description, by, database.now())
+    (outcome,) = (await intake.accept([alert])).outcomes
+    if outcome.incident_id is None:
+        raise NotPossible(f"the incident could not be stored: {outcome.reason}")
+    outlook = await outlook_in(database, routing, outcome.incident_id, alert.fingerprint)
+    async with database.read(urgent=True) as unit:
+        incident = await unit.incidents.get(outcome.incident_id)
+    return Declared(
+        incident_id=incident.id,
+        title=incident.title,
+        became=_became(outcome),
+        pages=outlook.pages,
+        paging=outlook.sentence,
+    )
+
+
+def _became(outcome: AlertOutcome) -> Became:
+    if outcome.became == "opened":
+        return "opened"
+    if outcome.became == "resent":
+        return "repeated"
+    return "reopened" if outcome.reopened else "joined"

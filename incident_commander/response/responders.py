@@ -1,0 +1,114 @@
+"""Adds a responder to an incident. They are paged, but the incident is not handed over to them."""
+
+import secrets
+from datetime import datetime
+from difflib import get_close_matches
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from ..access.form_fields import Line, Name
+from ..domain.base import IncidentId
+from ..domain.responders import ResponderRequest
+from ..paging.routes.routing import Recipient, Routing
+from ..store import Database
+from ..store.manual_changes import NotPossible, unfinished
+from ..store.responders import record_request, requests_of
+from .people.assignees import UnknownPerson
+
+MAX_REQUESTS = 50
+"""The maximum number of requests for one incident."""
+
+
+class ResponderAsked(BaseModel):
+    """A request to add a responder to an incident."""
+
+    model_config = ConfigDict(extra="forbid")
+
+    name: Name = Field(description="A person, a schedule, or any other name that a route can notify.")
+    message: Line = Field(default="", description="What you need from them. It is included in the page.")
+
+
+class ResponderAdded(BaseModel):
+    """The request that pages the responder. `is_new` is false if they were already being paged."""
+
+    incident_id: str
+    request: ResponderRequest
+    is_new: bool
+
+    @property
+    def notice(self) -> str:
+        """The result, as a sentence for the person who asked."""
+        subject = self.request.subject
+        return f"Paging {subject}." if self.is_new else f"A request has already been sent to {subject}."
+
+
+async def add_responder(
+    database: Database, routing: Routing, incident_id: IncidentId, by: str, asked: ResponderAsked
+) -> ResponderAdded:
+    """Record a request for a responder, whom the leader then pages. Repeating a waiting request has no effect.
+
+    Raises:
+        UnknownIncident: There is no incident with this ID.
+        NotPossible: The incident has ended, belongs to a practice run, or has too many requests.
+        UnknownPerson: The name is unknown, or stands for nobody who can be paged now.
+    """
+    async with database.write(urgent=True) as unit:
+        await unfinished(unit, incident_id)
+        name = _known_name(routing, asked.name)
+        recipients = _recipients(routing, name, database.now())
+        request = ResponderRequest(
+            id=secrets.token_hex(6),
+            name=name,
+            people=tuple(each.name for each in recipients if each.is_person),
+            shared_channels=tuple(each.name for each in recipients if not each.is_person),
+            by=by,
+            message=asked.message,
+        )
+        earlier = (await requests_of(unit, incident_id)).values()
+        if same := next((each for each in earlier if _is_repeated(each, request)), None):
+            return ResponderAdded(incident_id=incident_id, request=same, is_new=False)
+        if len(earlier) >= MAX_REQUESTS:
+            raise NotPossible(f"this incident already has {MAX_REQUESTS} requests for responders, which is the limit")
+        await record_request(unit, incident_id, request, by)
+    return ResponderAdded(incident_id=incident_id, request=request, is_new=True)
+
+
+def responder_names(routing: Routing) -> tuple[str, ...]:
+    """Return the names that can be added as responders. Some of them may stand for nobody at the moment."""
+    schedules = routing.file.schedules if routing.file else ()
+    return (*schedules, *routing.named, *routing.directory.unlisted)
+
+
+def _is_repeated(earlier: ResponderRequest, new: ResponderRequest) -> bool:
+    """Return whether a request adds nothing. A shared channel never answers, so it can be sent another message."""
+    is_same = earlier.state == "waiting" and earlier.recipients == new.recipients
+    return is_same and (bool(new.people) or earlier.message == new.message)
+
+
+def _known_name(routing: Routing, written: str) -> str:
+    """Return a name as the routes spell it. A person is also found by their account or another of their names."""
+    names = responder_names(routing)
+    if written in names:
+        return written
+    known = {name.casefold(): name for name in names}
+    if written.casefold() in known:
+        return known[written.casefold()]
+    if person := routing.directory.anybody(written):
+        return person.name
+    if not names:
+        raise UnknownPerson("nobody can be paged, because no people or schedules are set up on the On call page")
+    nearest = get_close_matches(written.casefold(), known, 1)
+    hint = f"; the nearest name is {known[nearest[0]]!r}" if nearest else ""
+    raise UnknownPerson(f"the routes have no person or schedule named {written!r}{hint}")
+
+
+def _recipients(routing: Routing, name: str, now: datetime) -> tuple[Recipient, ...]:
+    unlisted = routing.directory.unlisted.get(name)
+    found = routing.recipients_of(name, now) or ((unlisted,) if unlisted and unlisted.is_reachable else ())
+    if found:
+        return found
+    if name in routing.named or unlisted:
+        raise UnknownPerson(f"{name} cannot be paged, because they have no channel")
+    if people := routing.names_of(name, now):
+        raise UnknownPerson(f"{name} cannot be paged, because there is no channel for {', '.join(people)}")
+    raise UnknownPerson(f"{name} cannot be paged, because nobody is on call for it now")

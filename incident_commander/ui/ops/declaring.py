@@ -1,0 +1,145 @@
+"""The button and the dialog for declaring an incident, and the result that the incident's page then shows."""
+
+import reflex as rx
+from reflex.event import EventSpec
+
+from ...domain.alert import SEVERITIES
+from ...domain.texts.wording import sentence
+from ...response.declaring import (
+    MAX_DESCRIPTION_CHARACTERS,
+    MAX_SERVICE_CHARACTERS,
+    MAX_TITLE_CHARACTERS,
+    Declaration,
+    declare,
+)
+from ...views.operations import Operations
+from ...views.pages.address import incident_href
+from ...views.pages.declaring import NO_SERVICE, known_services, preview
+from ..components.dialogs import dialog, opener
+from ..components.icons import icon
+from ..components.operator import SIGNED_IN, choice, control_form, field, may, problem, submit, text_area
+from ..components.panels import event_button
+from ..operator import CALLER, TOAST, OperatorState, act, for_viewer
+from ..services import running
+from .commands import Form
+from .state import LiveState
+
+_DIALOG, _SERVICES = "declare", "known-services"
+_CONTROL = TOAST + _DIALOG
+_TYPED: rx.Var[Form] = rx.Var(
+    f"Object.fromEntries(new FormData(document.querySelector('dialog[data-dialog=\"{_DIALOG}\"] form')))"
+)
+"""The form's current values."""
+
+
+class DeclareState(OperatorState):
+    """One viewer's declaration.
+
+    Attributes:
+        outlook, outlook_pages: Who would be paged for the values in the form, and whether anybody would.
+        declared_id, result, result_pages: The incident of the last declaration, and who was paged for it.
+    """
+
+    services: list[str] = []
+    outlook: str = NO_SERVICE.sentence
+    outlook_pages: bool = True
+    declared_id: str = ""
+    result: str = ""
+    result_pages: bool = True
+    _typed: Form = {}
+
+    @rx.event(background=True)
+    async def look(self, form: Form) -> None:
+        """Find out who would be paged for the form's values, and load the services to suggest."""
+        typed = {name: str(form.get(name) or "")[:MAX_TITLE_CHARACTERS] for name in ("title", "service", "severity")}
+        async with self:
+            self._typed = typed
+            needs_services = not typed["service"] or not self.services
+        operations, who = running().operations, CALLER.get()
+        outlook = await preview(operations, who.name, typed, who.rights.within("respond"))
+        async with self:
+            if self._typed == typed:  # the answer for newer values may have arrived first
+                self.outlook, self.outlook_pages = for_viewer(self, outlook.sentence), outlook.pages
+        if needs_services:
+            services = await known_services(operations, who.rights.within("respond"))
+            async with self:
+                self.services = services
+
+    @rx.event(background=True)
+    async def declare(self, form: Form) -> EventSpec | None:
+        """Declare an incident, and open its page."""
+        incidents: list[str] = []
+
+        async def work(operations: Operations, by: str) -> str:
+            asked = Declaration.model_validate({name: form.get(name, "") for name in Declaration.model_fields})
+            routing = operations.notifications.routing
+            declared = await declare(operations.database, operations.intake, routing, by, asked)
+            async with self:
+                self.declared_id, self.result_pages = declared.incident_id, declared.pages
+                self.result = for_viewer(self, declared.notice)
+            incidents.append(declared.incident_id)
+            return ""
+
+        await act(self, _CONTROL, work)
+        return rx.redirect(incident_href(incidents[0])) if incidents else None
+
+    @rx.event()
+    def hide_result(self) -> None:
+        """Remove the result of the last declaration from the incident's page."""
+        self.declared_id = self.result = ""
+
+
+def declare_button() -> rx.Component:
+    """Render the button that opens the dialog. A visitor signs in first, and a viewer gets no button."""
+    label, style = rx.fragment(icon("siren"), "Declare an incident"), "secondary declare"
+    look = DeclareState.look(_TYPED)  # type: ignore[misc]
+    return rx.cond(
+        SIGNED_IN,
+        rx.cond(may("respond"), opener(label, _DIALOG, style, look, action=_DIALOG)),
+        opener(label, "operator", style, action=_DIALOG),
+    )
+
+
+def declare_dialog() -> rx.Component:
+    """Render the dialog, which says who will be paged while it is being filled in."""
+    look = DeclareState.look(_TYPED).debounce(250)  # type: ignore[misc]
+    severities = ((name, sentence(name)) for name in SEVERITIES)
+    form = control_form(
+        field("What is wrong?", "title", required=True, max_length=MAX_TITLE_CHARACTERS, on_change=look),
+        field(
+            "Service",
+            "service",
+            wide=False,
+            required=True,
+            max_length=MAX_SERVICE_CHARACTERS,
+            list=_SERVICES,
+            on_change=look,
+            custom_attrs={"autoCapitalize": "none"},
+        ),
+        choice("Severity", "severity", severities, default_value="high", on_change=look),
+        text_area("Description (optional)", "description", rows=3, max_length=MAX_DESCRIPTION_CHARACTERS),
+        _paging_note(DeclareState.outlook, DeclareState.outlook_pages, "declare-outlook"),
+        submit("Declare incident", _CONTROL),
+        on_submit=DeclareState.declare,
+        reset=False,
+    )
+    services = rx.el.datalist(rx.foreach(DeclareState.services, lambda name: rx.el.option(value=name)), id=_SERVICES)
+    return dialog(_DIALOG, "Declare an incident", form, services, problem(_CONTROL))
+
+
+def declaration_result() -> rx.Component:
+    """Render who was paged, for the person who has just declared the displayed incident."""
+    dismiss = event_button("Dismiss", style="quiet-button", on_click=DeclareState.hide_result)
+    is_own = (DeclareState.result != "") & (DeclareState.declared_id == LiveState.head.id)
+    return rx.cond(is_own, _paging_note(DeclareState.result, DeclareState.result_pages, "declared", dismiss))
+
+
+def _paging_note(text: str, pages: bool, name: str, *more: rx.Component) -> rx.Component:
+    return rx.el.div(
+        rx.cond(pages, icon("bell-ring"), icon("bell-off")),
+        rx.el.p(text, role="status"),
+        *more,
+        id=name,
+        class_name="callout wide",
+        data_tone=rx.cond(pages, "", "warn"),
+    )

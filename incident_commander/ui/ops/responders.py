@@ -1,0 +1,26 @@
+"""The panel with the responders of an incident."""
+
+import reflex as rx
+
+from ...views.pages.responders import ResponderRow
+from ..components.badges import chip
+from ..components.panels import panel, rows
+from ..operator import OperatorState
+from .state import LiveState
+
+_VIEWER = rx.Var.create(OperatorState.operator).lower()
+VIEWER_IS_ASKED = rx.Var.create(LiveState.responders.waiting).contains(_VIEWER)
+VIEWER_HAS_JOINED = rx.Var.create(LiveState.responders.joined).contains(_VIEWER)
+
+
+def responders() -> rx.Component:
+    """Render who was added as a responder, and whether they have answered. Render nothing if nobody was added."""
+    listed = LiveState.responders.rows
+    return rx.cond(listed, panel("Responders", rows(listed, _responder), name="responders"))
+
+
+def _responder(row: ResponderRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.p(rx.el.strong(row.who), chip(row.state, row.tone, "status"), class_name="row-line"),
+        rx.el.p(row.asked, class_name="row-meta"),
+    )

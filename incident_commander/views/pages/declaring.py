@@ -1,0 +1,52 @@
+"""Provides what the dialog for declaring an incident shows: the known services, and who would be paged."""
+
+from pydantic import ValidationError
+
+from ...ingest.declared import declared_alert
+from ...paging.decisions.outlook import Outlook, outlook_of_new
+from ...paging.silences import active_silences
+from ...response.declaring import Declaration
+from ..limited import Within
+from ..operations import Operations
+
+MAX_SUGGESTIONS = 500
+_RECENT_INCIDENTS = 200
+"""The number of incidents whose services are suggested."""
+NO_SERVICE = Outlook(True, "Enter a service to see who will be paged.")
+
+
+async def known_services(operations: Operations, within: Within) -> list[str]:
+    """Return the services of the topology, the routes and recent incidents, or those that a role is limited to."""
+    if within is not None:
+        return list(within[:MAX_SUGGESTIONS])
+    names: set[str] = {each.name for each in (await operations.intake.live_context()).topology.services}
+    async with operations.database.read() as unit:
+        recent = await unit.incidents.page(limit=_RECENT_INCIDENTS, practice=False)
+    names.update(name for each in recent for name in each.services)
+    file = operations.notifications.routing.file
+    patterns = (name for route in (file.routes if file else ()) for name in route.services)
+    names.update(name for name in patterns if "*" not in name and "?" not in name)
+    return sorted(names, key=str.casefold)[:MAX_SUGGESTIONS]
+
+
+async def preview(operations: Operations, by: str, typed: dict[str, str], within: Within) -> Outlook:
+    """Return who would be paged for the values in the form, which may be incomplete."""
+    try:
+        asked = Declaration.model_validate({**typed, "title": typed["title"].strip() or "Incident"})
+    except ValidationError:
+        return NO_SERVICE
+    if within is not None and asked.service.lower() not in within:
+        return Outlook(False, f"Your role does not cover {asked.service}, so you cannot declare an incident for it.")
+    database, routing = operations.database, operations.notifications.routing
+    now, statuses = database.now(), ("open", "escalated", "awaiting_approval")
+    async with database.read() as unit:
+        silences = await active_silences(unit, now)
+        related = await unit.incidents.page(limit=1, statuses=statuses, practice=False, within=(asked.service.lower(),))
+    alert = declared_alert(asked.title, asked.service, asked.severity, "", by, now)
+    outlook = outlook_of_new(alert, routing, silences, now)
+    if not related or not outlook.pages:
+        return outlook
+    joins = f"It may instead join the open incident “{related[0].title}”"
+    if holder := related[0].taken_by:
+        return Outlook(False, f"{outlook.sentence} {joins} and page nobody, because {holder} has acknowledged that.")
+    return Outlook(True, f"{outlook.sentence} {joins}.")

@@ -1,0 +1,93 @@
+"""A declared incident is paged like any other, ends only by hand, and says plainly when it pages nobody."""
+
+import asyncio
+
+import pytest
+
+from incident_commander.business.facts import History
+from incident_commander.domain.times import TO_DETECT, incident_times
+from incident_commander.response.declaring import Declaration, declare
+from incident_commander.response.stage_context import load_record
+from incident_commander.views.timeline import timeline_rows
+from tests.paging.team import team
+
+ROUTES = """
+[[routes]]
+services = "sandbox"
+notify = []
+
+[[routes]]
+notify = "ana"
+"""
+
+
+@pytest.fixture
+async def on_call(tmp_path):
+    async with team(tmp_path, ROUTES) as made:
+        yield made
+
+
+async def declared(on_call, title="Customers cannot pay", service="checkout", severity="critical", **more):
+    asked = Declaration(title=title, service=service, severity=severity, **more)
+    return await declare(on_call.database, on_call.intake, on_call.notifications.routing, "cy", asked)
+
+
+@pytest.mark.parametrize("title", ["Customers cannot pay", "Watchdog", "TestAlert", "InfoInhibitor"])
+async def test_a_declaration_pages_by_the_routes_whatever_its_title(on_call, title):
+    found = await declared(on_call, title, description="The banner is always firing errors")
+    assert found.notice == f"Declared the incident “{title} on checkout”. This pages ana."
+    assert await on_call.settle() == ["ana: CRITICAL, needs you"]
+    assert "Declared by cy: The banner is always firing errors" in on_call.attempts[0].message.body
+    record = await load_record(on_call.database, found.incident_id)
+    assert f"cy declared an incident: {title}" in [row.title for row in timeline_rows(record)]
+
+
+async def test_a_repeated_request_makes_one_incident(on_call):
+    both = await asyncio.gather(declared(on_call), declared(on_call))
+    assert {each.became for each in both} == {"opened", "repeated"}
+    (incident,) = {each.incident_id for each in both}
+    assert len((await load_record(on_call.database, incident)).of_kind("incident.declared")) == 1
+    assert await on_call.settle() == ["ana: CRITICAL, needs you"]
+
+
+async def test_it_stays_open_until_a_person_resolves_it_and_then_stays_resolved(on_call):
+    found = await declared(on_call)
+    await on_call.wait(30 * 86400)
+    await on_call.intake.expire()
+    resolved = await on_call.manual.close(found.incident_id, "ana", "", "fixed_by_hand")
+    assert resolved.silenced_until is None
+    await on_call.wait(86400)
+    record = await load_record(on_call.database, found.incident_id)
+    assert (record.incident.status, record.incident.fixed_by_hand) == ("closed", True)
+    assert incident_times(record).seconds(TO_DETECT) is None
+    history = History()
+    async with on_call.database.read() as unit:
+        for milestone in await unit.milestones.between(0, await unit.milestones.newest()):
+            history.add(milestone)
+    facts = history.incidents[found.incident_id]
+    assert (facts.onset_known, facts.resolved, facts.recovery_seconds) == (False, False, None)
+
+
+async def test_the_person_is_told_why_nobody_is_paged(on_call):
+    await on_call.silence(60, service="search")
+    low, muted = await declared(on_call, "A", "blog", "low"), await declared(on_call, "B", "sandbox")
+    silenced = await declared(on_call, "C", "search")
+    assert [(each.pages, each.paging) for each in (low, muted, silenced)] == [
+        (False, "Nobody is paged, because the severity is low."),
+        (False, "Nobody is paged, because a route mutes this incident."),
+        (False, "Nobody is paged, because ana has set a silence until 01 Jan 13:00 UTC."),
+    ]
+    assert await on_call.wait(60) == []
+
+
+async def test_joining_an_acknowledged_incident_pages_only_if_the_declaration_is_more_severe(on_call):
+    await on_call.fire("errors", "high")
+    await on_call.acknowledge("errors")
+    found = await declared(on_call, severity="high")
+    assert (found.became, found.incident_id) == ("joined", (await on_call.incident("errors")).id)
+    assert found.paging == "Nobody is paged, because ana has already acknowledged the incident."
+    assert await on_call.wait(60) == []
+    assert (await declared(on_call, "Nobody can pay")).paging == "This pages ana."
+    assert await on_call.wait(60) == ["ana: CRITICAL, now worse, needs you"]
+    await on_call.resolve("errors")
+    assert (await on_call.incident("errors")).ended_at is None
