@@ -75,8 +75,8 @@ class MailServer:
             return cls()
         name, address = plugin.from_addr
         sender = f"{name} <{address}>" if name else address
-        login = plugin.user or "", plugin.password or ""
-        return cls(plugin.smtp_host, str(plugin.port or ""), plugin.secure_mode, *login, sender)
+        settings = (plugin.smtp_host, plugin.port, plugin.secure_mode, plugin.user, plugin.password, sender)
+        return cls(*(str(each or "") for each in settings))
 
     def completed_from(self, stored: Template | None) -> Self:
         """Return the server with the stored password, if none was entered and it would be sent as it was before."""

@@ -14,7 +14,6 @@ from .providers_state import CONTROL, ProvidersState
 from .state import OnCallState
 
 _PHONE = {"type": "tel", "placeholder": "+1 415 555 0123"}
-_EMAIL = {"type": "email", "placeholder": "ana@example.com"}
 
 
 def providers_panel() -> rx.Component:
@@ -52,7 +51,7 @@ def provider_dialogs() -> rx.Component:
             "Send a test",
             ProvidersState.test_provider,
             hidden("method", "email"),
-            field("Email address", "recipient", required=True, **_EMAIL),
+            field("Email address", "recipient", required=True, type="email", placeholder="ana@example.com"),
         ),
     )
     return rx.cond(OnCallState.providers, rx.fragment(_twilio_dialog(), _mail_dialog(), *tests, _disconnect_dialog()))

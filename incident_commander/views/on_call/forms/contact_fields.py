@@ -68,8 +68,8 @@ class ContactFields:
         edits = {index: wanted.get(method) for method, index in self._indexes.items()}
         for place, index in self._listed():
             entry = self._updated(self._entries[index][0], addresses)
-            at = f"at-{place}"
-            minutes = _minutes(answers[at]) if answers[at] and at in answers.changed else self._entries[index][1]
+            typed = answers[f"at-{place}"] if f"at-{place}" in answers.changed else ""
+            minutes = _minutes(typed) if typed else self._entries[index][1]
             edits[index] = (entry, minutes) if entry and not answers[f"remove-{place}"] else None
         self._timeline.change(edits)
         for method in (each for each in wanted if each not in self._indexes):
