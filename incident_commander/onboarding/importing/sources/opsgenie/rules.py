@@ -1,7 +1,7 @@
 """Converts the routing rules of Opsgenie's teams. The labels are those of `paging/sent_fields.py`."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from .....domain.alert import Severity
 from ...model import Condition, Finding, Rule
@@ -29,30 +29,35 @@ def rules_of(account: Account, findings: list[Finding]) -> tuple[Rule, ...]:
     return rules
 
 
-def _alternatives(team: shapes.Team, stored: shapes.RoutingRule) -> Iterator[Rule]:
+def _alternatives(team: shapes.Team, stored: shapes.RoutingRule) -> list[Rule]:
     conditions = stored.criteria.in_effect
-    is_any = stored.criteria.type == "match-any-condition" and conditions
-    for group in [[each] for each in conditions] if is_any else [conditions]:
-        priorities = set(SEVERITIES)
-        understood, unknown = [], []
-        for each in group:
-            if (allowed := _priorities(each)) is not None and allowed & priorities:
-                priorities &= allowed
-            elif condition := _condition(each):
-                understood.append(condition)
-            else:
-                unknown.append(_as_shown(each))
-        if len(priorities & {"P4", "P5"}) == 1:  # a severity cannot tell these two apart
-            understood.append(one_of("opsgenie:priority", sorted(priorities)))
-        yield Rule(
-            name=team.name if stored.is_default or not stored.name else f"{team.name}: {stored.name}",
-            scope=(one_of("opsgenie:team", (team.name, team.id)),),
-            conditions=tuple(understood),
-            unknown_conditions=tuple(unknown),
-            severities=_severities(sorted(priorities)),
-            windows=windows_of(stored.time_restriction, stored.timezone),
-            escalation=None if stored.notify.type == "none" else stored.notify.id,
-        )
+    if stored.criteria.type == "match-any-condition" and conditions:
+        return [_rule(team, stored, [each]) for each in conditions]
+    return [_rule(team, stored, conditions)]
+
+
+def _rule(team: shapes.Team, stored: shapes.RoutingRule, conditions: Sequence[shapes.Condition]) -> Rule:
+    priorities = set(SEVERITIES)
+    understood: list[Condition] = []
+    unknown: list[str] = []
+    for each in conditions:
+        if (allowed := _priorities(each)) is not None and allowed & priorities:
+            priorities &= allowed
+        elif condition := _condition(each):
+            understood.append(condition)
+        else:
+            unknown.append(_as_shown(each))
+    if len(priorities & {"P4", "P5"}) == 1:  # a severity cannot tell these two apart
+        understood.append(one_of("opsgenie:priority", sorted(priorities)))
+    return Rule(
+        name=team.name if stored.is_default or not stored.name else f"{team.name}: {stored.name}",
+        scope=(one_of("opsgenie:team", (team.name, team.id)),),
+        conditions=tuple(understood),
+        unknown_conditions=tuple(unknown),
+        severities=_severities(sorted(priorities)),
+        windows=windows_of(stored.time_restriction, stored.timezone),
+        escalation=None if stored.notify.type == "none" else stored.notify.id,
+    )
 
 
 def _severities(priorities: Sequence[str]) -> tuple[Severity, ...] | None:
