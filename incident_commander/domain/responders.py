@@ -5,6 +5,9 @@ from typing import Literal, Self
 
 from .base import Value
 from .event import Event, EventKind
+from .texts.messages import some_of
+
+_MAX_NAMES = 5
 
 RequestState = Literal["waiting", "answered", "unanswered"]
 
@@ -50,7 +53,7 @@ class ResponderRequest(Value):
     @property
     def subject(self) -> str:
         """Who was asked, such as `ana` or `database (ana, ben)`."""
-        return self.name if self.recipients == (self.name,) else f"{self.name} ({', '.join(self.recipients)})"
+        return self.name if self.recipients == (self.name,) else f"{self.name} ({some_of(self.recipients, _MAX_NAMES)})"
 
     def with_answer(self, recipient: str) -> Self:
         """Return the request after one of its recipients has answered."""

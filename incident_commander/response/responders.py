@@ -9,6 +9,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from ..access.form_fields import Line, Name
 from ..domain.base import IncidentId
 from ..domain.responders import ResponderRequest
+from ..domain.texts.messages import some_of
 from ..paging.routes.routing import Recipient, Routing
 from ..store import Database
 from ..store.manual_changes import NotPossible, unfinished
@@ -17,6 +18,7 @@ from .people.assignees import UnknownPerson
 
 MAX_REQUESTS = 50
 """The maximum number of requests for one incident."""
+_MAX_NAMES = 5
 
 
 class ResponderAsked(BaseModel):
@@ -24,7 +26,7 @@ class ResponderAsked(BaseModel):
 
     model_config = ConfigDict(extra="forbid")
 
-    name: Name = Field(description="A person, a schedule, or any other name that a route can notify.")
+    name: Name = Field(description="A person, a schedule, a team or a shared channel of the routes.")
     message: Line = Field(default="", description="What you need from them. It is included in the page.")
 
 
@@ -75,8 +77,8 @@ async def add_responder(
 
 def responder_names(routing: Routing) -> tuple[str, ...]:
     """Return the names that can be added as responders. Some of them may stand for nobody at the moment."""
-    schedules = routing.file.schedules if routing.file else ()
-    return (*schedules, *routing.named, *routing.directory.unlisted)
+    groups = (*routing.file.schedules, *routing.file.teams) if routing.file else ()
+    return (*groups, *routing.named, *routing.directory.unlisted)
 
 
 def _is_repeated(earlier: ResponderRequest, new: ResponderRequest) -> bool:
@@ -99,7 +101,7 @@ def _known_name(routing: Routing, written: str) -> str:
         raise UnknownPerson("nobody can be paged, because no people or schedules are set up on the On call page")
     nearest = get_close_matches(written.casefold(), known, 1)
     hint = f"; the nearest name is {known[nearest[0]]!r}" if nearest else ""
-    raise UnknownPerson(f"the routes have no person or schedule named {written!r}{hint}")
+    raise UnknownPerson(f"the routes have no person, schedule or team named {written!r}{hint}")
 
 
 def _recipients(routing: Routing, name: str, now: datetime) -> tuple[Recipient, ...]:
@@ -110,5 +112,5 @@ def _recipients(routing: Routing, name: str, now: datetime) -> tuple[Recipient, 
     if name in routing.named or unlisted:
         raise UnknownPerson(f"{name} cannot be paged, because they have no channel")
     if people := routing.names_of(name, now):
-        raise UnknownPerson(f"{name} cannot be paged, because there is no channel for {', '.join(people)}")
+        raise UnknownPerson(f"{name} cannot be paged, because there is no channel for {some_of(people, _MAX_NAMES)}")
     raise UnknownPerson(f"{name} cannot be paged, because nobody is on call for it now")

@@ -14,6 +14,7 @@ people.eve.notify = "json://eve.example"
 people.eve.then = [{{ after_minutes = 2, notify = "json://eve-phone.example" }}]
 people.new = {{ notify = [], account = "new@example.com" }}
 schedules.database = {{ time_zone = "UTC", layers = [{{ people = ["dba"], start = 2079-01-02 }}] }}
+teams.data.members = ["database", "cy", "new"]
 schedules.later = {{ time_zone = "UTC", layers = [{{ people = ["dba"], start = 2090-01-02 }}] }}
 """
 ROUTES = """
@@ -124,6 +125,15 @@ async def test_a_merge_carries_the_requests_over(on_call):
     sent = await on_call.merge("errors", "slow")
     assert [each for each in sent if each.endswith(ASKED)] == [f"cy: {ASKED}"]
     assert await on_call.requests("errors") == {"cy": "waiting", "dba": "answered"}
+
+
+async def test_the_first_answer_from_a_team_stops_its_pages_and_a_later_one_takes_nothing(on_call):
+    await on_call.fire("errors")
+    assert await on_call.add_responder("errors", "data") == [f"cy: {ASKED}", f"dba: {ASKED}"]
+    await on_call.acknowledge_for_team("errors", "cy")
+    assert await on_call.wait(600) == []
+    await on_call.acknowledge_for_team("errors", "dba")
+    assert (await on_call.incident("errors")).taken_by == ""
 
 
 async def test_a_shared_channel_gets_one_message(on_call):

@@ -53,10 +53,10 @@ def progress_of(asked: AskedResponders, escalation: Escalation, now: datetime) -
     A request that has only shared channels is sent once, and never ends as unanswered.
     """
     if not asked.request.people:
-        return walk(Chain((asked.recipients,), ROUND_WAIT, 1), escalation.pages, now, urgent=True)
+        return walk(Chain((asked.recipients,), (ROUND_WAIT,), 1), escalation.pages, now, urgent=True)
     if not asked.recipients:  # they may get a channel again
         progress, longest = ChainProgress(now), ROUNDS * ROUND_WAIT
         return None if progress.has_come(escalation.started_at + longest, longest) else progress
     # The request ends when one more round would begin, so that there is time to answer the last one.
-    progress = walk(Chain((asked.recipients,), ROUND_WAIT, ROUNDS + 1), escalation.pages, now, urgent=True)
+    progress = walk(Chain((asked.recipients,), (ROUND_WAIT,), ROUNDS + 1), escalation.pages, now, urgent=True)
     return None if any(each.step >= ROUNDS for each in progress.owed) else progress

@@ -83,7 +83,7 @@ def responder_field() -> rx.Component:
     names = rx.el.select(
         rx.el.option(rx.cond(has_any, "Choose a person or a schedule", "Nobody else can be paged"), value=""),
         group("People", ColleaguesState.colleagues),
-        group("Schedules and groups", ColleaguesState.groups),
+        group("Schedules, teams and channels", ColleaguesState.groups),
         name="name",
         required=True,
     )
