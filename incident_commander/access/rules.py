@@ -20,6 +20,7 @@ class Rule(Value):
     )
     limited: bool = False
     may_quote_diffs: bool = False
+    personal: bool = False
     routes: tuple[str, ...] = ()
     handlers: tuple[str, ...] = ()
 

@@ -28,6 +28,8 @@ from .manual import manual_router
 from .mcp.route import mcp_router
 from .memory import memory_router
 from .notify import notify_router
+from .on_call.absences import absences_router
+from .on_call.cover_links import cover_links_router
 from .on_call.editing import editing_router
 from .on_call.overrides import overrides_router
 from .on_call.schedules import schedules_router
@@ -120,6 +122,8 @@ def build_api(services: ApiServices) -> FastAPI:
         server = settings.backend_url.rstrip("/") or settings.resolved_public_url()
         app.include_router(schedules_router(services.database, services.notifications, server))
         app.include_router(overrides_router(services.overrides))
+        app.include_router(absences_router(services.operations))
+        app.include_router(cover_links_router(services.operations))
         app.include_router(editing_router(RoutesEditor(services.database, services.notifications)))
     if services.assistance is not None:
         app.include_router(mcp_router(services.assistance, permission))

@@ -105,6 +105,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         investigations,
         every(PRICES_SECONDS, commander.assessor.read_prices),
         commander.notifications.run,
+        every(notices.LOOK_SECONDS, commander.operations.absences.look),
         every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
         every(
             notices.LOOK_SECONDS,

@@ -12,6 +12,7 @@ from ..onboarding.changes import Changes
 from ..onboarding.service import Setup
 from ..paging.channels import SlackOverHttps
 from ..paging.channels.trackers import tracker_of
+from ..paging.on_call.absences.service import Absences
 from ..paging.on_call.overrides import Overrides
 from ..paging.personal.service import PersonalChannels
 from ..paging.service import Notifications
@@ -78,6 +79,7 @@ def build_operations(
     async def broken_parts() -> tuple[HealthRow, ...]:
         return (*await base.leadership.rows(), *await risks.health())
 
+    overrides = Overrides(database, routing)
     operations = Operations(
         database=database,
         company=environments.company,
@@ -101,7 +103,8 @@ def build_operations(
         usage=usage_of(settings, database),
         personal_channels=PersonalChannels(database, routing, settings),
         notifications=notifications,
-        overrides=Overrides(database, routing),
+        overrides=overrides,
+        absences=Absences(database, notifications, overrides),
         risks=risks,
         setup=Setup(
             changes, connections, environments.connect, response.intake, manual, notifications, base.catalogue, model

@@ -1,4 +1,4 @@
-"""Signs and verifies links that let a person acknowledge an incident without signing in."""
+"""Signs and verifies links that let a person acknowledge an incident or cover a shift without signing in."""
 
 import hmac
 from base64 import urlsafe_b64decode, urlsafe_b64encode
@@ -9,6 +9,7 @@ from urllib.parse import quote
 from ..domain.base import IncidentId
 
 PATH = "/api/ack"
+COVER_PATH = "/api/cover"
 VALID_FOR = timedelta(hours=24)
 _EXPIRY_BYTES, _SIGNATURE_BYTES = 4, 14
 """The sizes in bytes of the expiry time and the signature in a link's token.
@@ -22,7 +23,7 @@ class BadLink(Exception):
 
 
 class Links:
-    """The acknowledgement links of an installation. Each is valid for one person, one incident and a limited time.
+    """The links of an installation. Each is valid for one person, one incident or absence, and a limited time.
 
     Args:
         seal: Returns the installation's HMAC of a message, in hex.
@@ -35,8 +36,7 @@ class Links:
 
     def link(self, incident_id: IncidentId, person: str, now: datetime) -> str:
         """Return the acknowledgement URL for a person in the routes file."""
-        expiry = int((now + VALID_FOR).timestamp()).to_bytes(_EXPIRY_BYTES)
-        token = urlsafe_b64encode(expiry + self._signature(incident_id, person, expiry)).decode()
+        token = self._token(b"acknowledge", incident_id, person, now + VALID_FOR)
         return f"{self._base}{PATH}/{quote(incident_id, safe='')}/{token}"
 
     def person(self, incident_id: IncidentId, token: str, people: Iterable[str], now: datetime) -> str:
@@ -45,13 +45,28 @@ class Links:
         Raises:
             BadLink: The link was altered or has expired, or its person has been removed from the routes file.
         """
+        return self._person(b"acknowledge", incident_id, token, people, now)
+
+    def cover_link(self, absence_id: str, person: str, until: datetime) -> str:
+        """Return the URL at which a colleague can take the shifts of an absence."""
+        return f"{self._base}{COVER_PATH}/{absence_id}/{self._token(b'cover', absence_id, person, until)}"
+
+    def colleague(self, absence_id: str, token: str, people: Iterable[str], now: datetime) -> str:
+        """Return the person for whom a `cover_link` was created. Raises BadLink as `person` does."""
+        return self._person(b"cover", absence_id, token, people, now)
+
+    def _token(self, purpose: bytes, subject: str, person: str, until: datetime) -> str:
+        expiry = int(until.timestamp()).to_bytes(_EXPIRY_BYTES)
+        return urlsafe_b64encode(expiry + self._signature(purpose, subject, person, expiry)).decode()
+
+    def _person(self, purpose: bytes, subject: str, token: str, people: Iterable[str], now: datetime) -> str:
         try:
             signed = urlsafe_b64decode(token)
         except ValueError:
             signed = b""
         expiry, signature = signed[:_EXPIRY_BYTES], signed[_EXPIRY_BYTES:]
         matching = (
-            each for each in people if hmac.compare_digest(self._signature(incident_id, each, expiry), signature)
+            each for each in people if hmac.compare_digest(self._signature(purpose, subject, each, expiry), signature)
         )
         if (person := next(matching, None)) is None:
             raise BadLink("This link is not valid. Check that you copied all of it.")
@@ -59,6 +74,6 @@ class Links:
             raise BadLink("This link has expired. Use the link in a newer message, or sign in.")
         return person
 
-    def _signature(self, incident_id: IncidentId, person: str, expiry: bytes) -> bytes:
-        message = b"acknowledge\0" + expiry + repr((incident_id, person)).encode()
+    def _signature(self, purpose: bytes, subject: str, person: str, expiry: bytes) -> bytes:
+        message = purpose + b"\0" + expiry + repr((subject, person)).encode()
         return bytes.fromhex(self._seal(message))[:_SIGNATURE_BYTES]

@@ -199,10 +199,13 @@ class Notifications:
         names = self.routing.recipients(RouteCriteria("low"), self._database.now()).first
         return await self._inform(unit, names, subject, body, "low")
 
-    async def tell(self, unit: Unit, names: Iterable[str], subject: str, body: str) -> bool:
-        """Queue a non-paging message for people or channels in the routes file, in the caller's transaction."""
+    async def tell(self, unit: Unit, names: Iterable[str], subject: str, body: str, *, link: str = "") -> bool:
+        """Queue a non-paging message for people or channels in the routes file, in the caller's transaction.
+
+        `link` is added to the body, and a push notification opens it. It may be secret, so the ledger does not get it.
+        """
         recipients = (self.routing.named[name] for name in names if name in self.routing.named)
-        return await self._inform(unit, first_channels(recipients), subject, body, "medium")
+        return await self._inform(unit, first_channels(recipients), subject, body, "medium", link)
 
     async def tell_route(self, unit: Unit, route: Route, subject: str, body: str, *, pages: bool = False) -> bool:
         """Queue a message for a route's first step, in the caller's transaction. Return False if it has no channel."""
@@ -214,14 +217,18 @@ class Notifications:
         await unit.outbox.add(of_installation(subject, body, "high", names, now))
         return True
 
-    async def _inform(self, unit: Unit, names: Iterable[str], subject: str, body: str, severity: Severity) -> bool:
+    async def _inform(
+        self, unit: Unit, names: Iterable[str], subject: str, body: str, severity: Severity, link: str = ""
+    ) -> bool:
         """Queue a message for the given channels.
 
         Paging services such as PagerDuty are skipped, because the message would open an incident there.
         """
         channels = [name for name in dict.fromkeys(names) if not self.routing.channels[name].keeps_incidents]
         if channels:
-            await unit.outbox.add(of_installation(subject, body, severity, channels, self._database.now()))
+            message = of_installation(subject, body, severity, channels, self._database.now())
+            linked = {"body": f"{body}\n\n{link}", "timeline_body": body, "link": link} if link else {}
+            await unit.outbox.add(message.updated(linked))
         return bool(channels)
 
     def is_stalled(self) -> bool:

@@ -14,7 +14,7 @@ from sqlalchemy.exc import SQLAlchemyError
 
 from ..access import Operator, TooManyAttempts, Unauthenticated
 from ..access.overview import ACCOUNT_PATH
-from ..access.rights import RIGHTS
+from ..access.rights import RIGHTS, Forbidden
 from ..domain.base import utc_now
 from ..domain.health import SETUP_PATH
 from ..domain.release import RELEASE
@@ -48,7 +48,7 @@ CALLER: ContextVar[Operator] = ContextVar("caller")
 SIGN_IN = "Sign in to do this."
 _REFUSALS = (
     ValueError, NotAwaiting, NotAdvised, NotQuarantined, NotRemembered, NotPossible, CannotRegroup, UnknownIncident,
-    Unauthenticated, TooManyAttempts, NotRunning, OtherTeam,
+    Unauthenticated, TooManyAttempts, NotRunning, OtherTeam, Forbidden,
 )  # fmt: skip
 
 

@@ -19,6 +19,7 @@ from ..domain.practice import ApproverKind, Pacing, PracticeRun
 from ..domain.record import IncidentRecord
 from ..ingest import Intake
 from ..onboarding.service import Setup
+from ..paging.on_call.absences.service import Absences
 from ..paging.on_call.overrides import Overrides
 from ..paging.personal.service import PersonalChannels
 from ..paging.service import Notifications
@@ -82,6 +83,7 @@ class Operations:
     personal_channels: PersonalChannels
     notifications: Notifications
     overrides: Overrides
+    absences: Absences
     setup: Setup
     health: Callable[[], Awaitable[tuple[HealthRow, ...]]]
     public_keys: Callable[[], Mapping[Voter, str]]

@@ -1,5 +1,6 @@
 """Describes the events that concern the whole installation."""
 
+from ...domain.absence import Absence
 from ...domain.event import Event
 from ...domain.manual import Silence
 from ...domain.override import Override
@@ -37,6 +38,13 @@ def about_installation(event: Event) -> EventText | None:
         case "override.set" | "override.removed":
             verb = "added" if event.kind == "override.set" else "removed"
             return EventText(f"{event.actor} {verb} an override", Override.model_validate(payload).summary)
+        case "absence.added" | "absence.covered":
+            what = "an absence" if event.kind == "absence.added" else "cover for an absence"
+            return EventText(f"{event.actor} added {what}", Absence.model_validate(payload).summary)
+        case "absence.cancelled":
+            return EventText(
+                f"{event.actor} cancelled an absence", f"{text_field(payload, 'person')} has their shifts back"
+            )
         case "routes.changed":
             verb = "undid a change to" if payload.get("is_undo") else "changed"
             return EventText(f"{event.actor} {verb} the on-call setup", text_field(payload, "changes"))

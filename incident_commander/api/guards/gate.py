@@ -159,7 +159,8 @@ class RequestGate:
             return await self._identity.of(request)
         # What is open to everybody is also open to a program with an outdated token.
         may_have_diffs = rule.may_quote_diffs and self._identity.settings.hosts_file is not None
-        return await self._identity.or_nobody(request) if rule.limited or may_have_diffs else self._identity.nobody
+        needs_name = rule.limited or rule.personal or may_have_diffs
+        return await self._identity.or_nobody(request) if needs_name else self._identity.nobody
 
 
 def in_process(api: ASGIApp) -> httpx.ASGITransport:

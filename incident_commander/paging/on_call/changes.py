@@ -4,7 +4,9 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import cached_property
+from zoneinfo import ZoneInfo
 
+from ...domain.absence import Absence
 from ...domain.base import UtcDatetime, Value
 from ...domain.override import Override
 from ..routes.routing import Routing
@@ -50,8 +52,10 @@ class Comparison:
     after: Outlook
 
     @classmethod
-    def of(cls, before: Routing, after: Routing, now: datetime, period: Override | None = None) -> "Comparison":
-        """Compare the coming eight weeks, or else the rest of an override's period."""
+    def of(
+        cls, before: Routing, after: Routing, now: datetime, period: Override | Absence | None = None
+    ) -> "Comparison":
+        """Compare the coming eight weeks, or else the rest of the period of an override or an absence."""
         start, end = (max(now, period.starts_at), period.ends_at) if period else (now, now + COMPARED)
         return cls(*(Outlook(each, now, start, end, is_open=period is None) for each in (before, after)))
 
@@ -62,8 +66,8 @@ class Comparison:
         return tuple(sorted(changes, key=lambda each: each.start))
 
     def warnings(self) -> list[str]:
-        """Return a sentence for each changed current shift, voided override and lost backup."""
-        return [*self._current_shifts(), *self.voided_overrides(), *self.lost_backups()]
+        """Return a sentence for each changed current shift, voided override, lost backup and absent person."""
+        return [*self._current_shifts(), *self.voided_overrides(), *self.lost_backups(), *self.absent_on_call()]
 
     def _current_shifts(self) -> list[str]:
         """Return a sentence for each schedule in which other people are on call now, or until another time."""
@@ -75,6 +79,19 @@ class Comparison:
         """Return a sentence for each way in which a route loses a backup."""
         return lost_backups(self.before, self.after, {name for pair in self._schedules for name in pair})
 
+    def absent_on_call(self) -> list[str]:
+        """Return a sentence for each person who gains shifts in a schedule while they are away, about the first."""
+        sentences: dict[tuple[str, str], str] = {}
+        gained = ((change, person) for change in self.shifts for person in change.after if person not in change.before)
+        for change, person in gained:
+            for absence in self.after.on_call.away_of(person):
+                start, end = max(change.start, absence.starts_at), min(change.end, absence.ends_at)
+                if start < end:
+                    period = period_text(start, end, ZoneInfo(change.time_zone), self.after.now)
+                    text = f"{person} would be on call for {change.schedule} {period}, although they are away."
+                    sentences.setdefault((person, change.schedule), text)
+        return list(sentences.values())
+
     def voided_overrides(self) -> list[str]:
         """Return a sentence for each remaining override that has an effect before the change, but none after it."""
         changed, remaining = {old for old, _ in self._schedules}, {each.id for each in self.after.on_call.overrides}
@@ -83,8 +100,8 @@ class Comparison:
             for each in self.before.on_call.overrides
             if each.schedule in changed and each.id in remaining and each.ends_at > self.before.now
         ]
-        effective = self.after.effective(overrides)
-        return [self._voided(each) for each in self.before.effective(overrides) if each not in effective]
+        effective = {each.id for each in self.after.effective(overrides)}
+        return [self._voided(each) for each in self.before.effective(overrides) if each.id not in effective]
 
     @cached_property
     def _schedules(self) -> list[tuple[str, str]]:

@@ -16,6 +16,7 @@ from ...store.manual_changes import append
 from ..routes.routing import Routing
 from ..schedules.shifts import AHEAD
 from ..schedules.wording import people_text
+from .absences.stored import absences_in, absences_text
 from .changes import Comparison, require_confirmation
 from .outlook import snapshot
 from .roster import OnCall
@@ -70,9 +71,10 @@ class UnknownOverride(ValueError):
 
 
 async def load_overrides(database: Database, on_call: OnCall) -> None:
-    """Load the overrides from an open database into `on_call`."""
+    """Load the overrides and the absences from an open database into `on_call`."""
     async with database.read(urgent=True) as unit:
         on_call.set_overrides(await stored_overrides(unit))
+        on_call.set_away(absences_in(await absences_text(unit)))
 
 
 class Overrides:
@@ -86,18 +88,20 @@ class Overrides:
         self._database = database
         self._routing, self._on_call = routing, routing.on_call
         self._loading = asyncio.Lock()  # so that a slow read cannot replace the result of a later one
-        self._loaded = ""
+        self._loaded_overrides = self._loaded_absences = ""
 
     async def load(self) -> None:
-        """Apply the stored overrides to the schedules."""
+        """Apply the stored overrides and absences to the schedules."""
         if self._on_call is None:
             return
         async with self._loading:
             async with self._database.read(urgent=True) as unit:
-                text = await overrides_text(unit)
-            if text != self._loaded:
-                self._on_call.set_overrides(overrides_in(text))
-                self._loaded = text
+                overrides, absences = await overrides_text(unit), await absences_text(unit)
+            if overrides != self._loaded_overrides:
+                self._on_call.set_overrides(overrides_in(overrides))
+            if absences != self._loaded_absences:
+                self._on_call.set_away(absences_in(absences))
+            self._loaded_overrides, self._loaded_absences = overrides, absences
 
     async def add(self, by: str, asked: OverrideAsked, confirmed: Collection[str] | None = None) -> OverrideChanged:
         """Store an override and record it in the ledger. A start time in the past is treated as the current time.
@@ -112,9 +116,9 @@ class Overrides:
             raise BadOverride("schedule", asked.schedule, "there are no schedules", remedy)
         override = Override(
             id=new_override_id(),
-            schedule=_known("schedule", asked.schedule, self._on_call.schedules),
-            person=_known("person", asked.person, self._on_call.people),
-            replaces=asked.replaces and _known("replaces", asked.replaces, self._on_call.people),
+            schedule=known_name("schedule", asked.schedule, self._on_call.schedules),
+            person=known_name("person", asked.person, self._on_call.people),
+            replaces=asked.replaces and known_name("replaces", asked.replaces, self._on_call.people),
             starts_at=max(asked.starts_at or now, now),
             ends_at=asked.ends_at,
             reason=asked.reason,
@@ -164,7 +168,10 @@ def _effects_of_adding(before: Routing, override: Override, now: datetime) -> tu
     if override.replaces:
         _check_replaced(before.on_call, override, now)
     comparison = Comparison.of(before, _with(before, [*before.on_call.overrides, override]), now, override)
-    warnings = [*comparison.lost_backups(), *comparison.voided_overrides()]
+    warnings = [*comparison.lost_backups(), *comparison.voided_overrides(), *comparison.absent_on_call()]
+    absences = before.on_call.away_of(override.person)
+    if any(each.covers and each.overlaps(override.starts_at, override.ends_at) for each in absences):
+        warnings.append(f"{override.person} is away in that period, so the shifts may go to whoever covers for them.")
     rotation = before.on_call.schedules[override.schedule].backup_of
     if rotation and any(override.person in turn.people for turn in comparison.after.turns(rotation)):
         warnings.append(f"The override does not apply while {override.person} is on call for {rotation}.")
@@ -210,8 +217,8 @@ def _check_replaced(on_call: OnCall, override: Override, now: datetime) -> None:
         raise BadOverride("replaces", override.replaces, problem, "change the period or the person to replace")
 
 
-def _known(field: str, name: str, known: Iterable[str]) -> str:
-    """Return a name as it is spelled in the routes file."""
+def known_name(field: str, name: str, known: Iterable[str]) -> str:
+    """Return a name as it is spelled in the routes file. Raises BadOverride for `field` if there is none."""
     names = tuple(known)
     if found := [each for each in names if each == name] or [each for each in names if each.lower() == name.lower()]:
         return found[0]

@@ -14,6 +14,7 @@ from zoneinfo import ZoneInfo
 
 from pydantic import SecretStr
 
+from ...domain import absence as domain
 from ...domain.override import Override
 from ..routes.routing_file import Person
 from ..schedules.backup import Absence, backup_covers, while_not_on_call
@@ -23,6 +24,7 @@ from ..schedules.mistakes import people_without_shifts
 from ..schedules.model import LONGEST_TURN, Schedule
 from ..schedules.rotation import rotation_covers
 from ..schedules.shifts import AHEAD, BEHIND, CalendarShifts, CalendarUnreadable
+from ..schedules.stand_ins import StandIns, skipped_as_backup, stand_in_covers
 from ..schedules.turns import Cover, Turn, turns_of, turns_within
 from ..schedules.wording import gaps_text
 from .calendars import read_ical, read_pagerduty
@@ -53,6 +55,7 @@ class OnCall:
 
     Attributes:
         overrides: The overrides, oldest first. Where they overlap, the newest is used.
+        away: The absences that people have entered. Their cover applies after all overrides.
         troubles: The reason why the last read failed, for each schedule that could not be read.
         revision: A counter that is incremented whenever the result of a lookup may have changed.
     """
@@ -68,6 +71,7 @@ class OnCall:
         self.schedules = schedules
         self.people = people
         self.overrides: tuple[Override, ...] = ()
+        self.away: tuple[domain.Absence, ...] = ()
         self.troubles: dict[str, str] = {}
         self.revision = 0
         self._folder = folder
@@ -79,6 +83,8 @@ class OnCall:
         self._places = {person: place for place, person in enumerate(people)}
         self._aliases = {person: known.names for person, known in people.items()}
         self._override_covers: dict[str, list[Cover]] = {}
+        self._stand_ins = StandIns({})
+        self._away_by_person: dict[str, list[domain.Absence]] = {}
         self._prepared: OnCall | None = None
 
     async def prepare(self, schedules: Mapping[str, Schedule], people: Mapping[str, Person] | None = None) -> None:
@@ -112,9 +118,10 @@ class OnCall:
         return other
 
     def without_schedules(self) -> "OnCall":
-        """Return a separate instance with the same overrides and the same stored copies of calendars."""
+        """Return a separate instance with the same overrides, absences and stored copies of calendars."""
         other = OnCall({}, {}, self._folder, *self._pagerduty)
         other.set_overrides(self.overrides)
+        other.set_away(self.away)
         return other
 
     def set_overrides(self, overrides: Sequence[Override]) -> None:
@@ -124,12 +131,45 @@ class OnCall:
             self.overrides = tuple(overrides)
             self._keep_unchanged(known)
 
+    def set_away(self, absences: Sequence[domain.Absence]) -> None:
+        """Replace the absences of all people."""
+        self.away, self._away_by_person = tuple(absences), {}
+        for each in absences:
+            self._away_by_person.setdefault(each.person, []).append(each)
+        if (stand_ins := StandIns.of(absences, self.people)) != self._stand_ins:
+            self._stand_ins, self._turns = stand_ins, {}
+            self.revision += 1
+
+    def away_of(self, person: str) -> Sequence[domain.Absence]:
+        """Return the absences that were entered for a person."""
+        return self._away_by_person.get(person, ())
+
+    def members(self, schedule: str, at: datetime) -> set[str]:
+        """Return the people in a schedule's calendar, or in the layers that have not ended at the given time."""
+        known = self.schedules[schedule]
+        if known.backup_of:
+            return self.members(known.backup_of, at)
+        if known.is_external:
+            return {person for cover in self._match(schedule).covers for person in cover.people}
+        layers = (each for each in known.layers if each.end is None or each.end >= (at - BEHIND).date())
+        return {person for layer in layers for person in layer.everybody}
+
+    def schedules_of(self, person: str, start: datetime, end: datetime) -> list[str]:
+        """Return the schedules in which a person may have a shift in a time range, without computing any turns."""
+        people = self._stand_ins.covered_by(person, start, end) | {person}
+        overridden = {each.schedule for each in self.overrides if each.person in people}
+        return [
+            name for name in self.schedules if name in overridden or not people.isdisjoint(self.members(name, start))
+        ]
+
     def differs_from(self, other: "OnCall", schedule: str) -> bool:
         """Return whether a schedule can have different shifts in the other instance, or is missing from either."""
         own, theirs = self.schedules.get(schedule), other.schedules.get(schedule)
         if own is None or (own is not theirs and own != theirs):
             return True
         if self._override_covers.get(schedule) != other._override_covers.get(schedule):
+            return True
+        if self._stand_ins != other._stand_ins:
             return True
         if own.is_external:
             return self._aliases != other._aliases or self._reading(schedule) != other._reading(schedule)
@@ -245,20 +285,24 @@ class OnCall:
         schedule = self.schedules.get(name)
         if schedule is None:
             return
-        yield from self._scheduled(name, start, end)
-        overrides = self._override_covers.get(name, ())
-        if overrides and schedule.backup_of:
-            turns = self.turns(schedule.backup_of, start, end)
-            yield from (part for each in overrides for part in while_not_on_call(each, turns))
-        else:
-            yield from overrides
+        shifts = list(self._scheduled(name, start, end))
+        overrides = [each for each in self._override_covers.get(name, ()) if each.start < end and each.end > start]
+        stand_ins = self._stand_ins.for_shifts((*shifts, *overrides), start, end)
+        rotation: Sequence[Turn] = ()
+        if schedule.backup_of and (overrides or stand_ins):
+            rotation = self.turns(schedule.backup_of, start, end)
+            overrides = [part for each in overrides for part in while_not_on_call(each, rotation)]
+        yield from (*shifts, *overrides)
+        yield from stand_in_covers(name, stand_ins, overrides, rotation)
 
     def _scheduled(self, name: str, start: datetime, end: datetime) -> Iterable[Cover]:
         """Return a schedule's shifts without its own overrides."""
         schedule = self.schedules[name]
         if rotation := schedule.backup_of:
             covers, turns = list(self._scheduled(rotation, start, end)), self.turns(rotation, start, end)
-            return backup_covers(self.schedules[rotation], covers, turns, self.absences(rotation, start, end))
+            stand_ins = self._stand_ins.for_people(self.members(rotation, start), start, end)
+            away = [*self.absences(rotation, start, end), *skipped_as_backup(name, rotation, stand_ins, turns)]
+            return backup_covers(self.schedules[rotation], covers, turns, away)
         return self._match(name).covers if schedule.is_external else rotation_covers(schedule, start, end)
 
     def _displaced(self, name: str, override: Cover) -> frozenset[str]:
@@ -285,7 +329,7 @@ class OnCall:
 
     def _keep_unchanged(self, known: "OnCall") -> None:
         """Apply a change, and keep what `known` has computed for the schedules that the change does not affect."""
-        self._override_covers = {}
+        self._override_covers, self._stand_ins = {}, StandIns.of(self.away, self.people)
         for each in (each for each in self.overrides if each.person in self.people):
             covers = self._override_covers.setdefault(each.schedule, [])
             rank, replaces = (_OVERRIDE_RANK, len(covers)), frozenset([each.replaces] if each.replaces else [])

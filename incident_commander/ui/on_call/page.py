@@ -1,15 +1,16 @@
 """Builds the on-call page, with tabs for the schedules, the escalation steps and the people."""
 
 import reflex as rx
-from reflex.event import EventHandler
 
 from ..components.browser import Every
 from ..components.chrome import page
 from ..components.commands import command
-from ..components.operator import closed, control_form, field, form_dialog, may, problem, submit
+from ..components.operator import closed, field, form_dialog, may
 from ..components.panels import empty, event_button, muted, panel, placeholder, rows, tabs
 from ..ops.connection import connection
-from .editor import ReportingDialog, confirmation, edit_button, editor_dialog, first_setup
+from .absences import absence_dialogs, absences_panel, away_button
+from .confirming import confirming_dialog
+from .editor import confirmation, edit_button, editor_dialog, first_setup
 from .editor_state import UNDO
 from .escalation import escalation_tab
 from .people import people_tab
@@ -43,6 +44,7 @@ def on_call() -> rx.Component:
             placeholder(8),
         ),
         dialogs(),
+        absence_dialogs(),
         editor_dialog(),
         provider_dialogs(),
         class_name="console on-call",
@@ -75,6 +77,7 @@ def _refused() -> rx.Component:
 def _transfer() -> rx.Component:
     export = rx.el.a("Export", href=OnCallState.export_url, reload_document=True, class_name="quiet-button")
     return rx.el.div(
+        away_button(),
         rx.cond(OnCallState.may_undo, edit_button("Undo the last change", UNDO)),
         edit_button("Import", "import"),
         rx.cond(OnCallState.may_edit & OnCallState.has_routes, export),
@@ -103,9 +106,14 @@ def _tabs() -> rx.Component:
         id="read-only",
         class_name="muted",
     )
-    shown = rx.match(OnCallState.tab, ("escalation", escalation_tab()), ("people", people_tab()), schedules_tab())
     providers = rx.cond(OnCallState.tab == "people", providers_panel())
-    changes = rows(OnCallState.changes, _change, empty("Overrides and saved changes are listed here."))
+    shown = rx.match(
+        OnCallState.tab,
+        ("escalation", escalation_tab()),
+        ("people", people_tab()),
+        rx.fragment(absences_panel(), schedules_tab()),
+    )
+    changes = rows(OnCallState.changes, _change, empty("Overrides, absences and saved changes are listed here."))
     return rx.el.div(
         rx.cond(OnCallState.has_routes_file, read_only),
         tabs(TABS, OnCallState.tab, f"{PATH}?tab=", "On call"),
@@ -140,7 +148,7 @@ def dialogs() -> rx.Component:
     """Render the dialogs for overrides and calendars. The button that opens a dialog prefills its fields."""
     people = rx.foreach(OnCallState.names, lambda name: rx.el.option(name, value=name))
     return rx.fragment(
-        _override_dialog(
+        confirming_dialog(
             "override",
             "Add the override",
             OnCallState.add_override,
@@ -167,7 +175,7 @@ def dialogs() -> rx.Component:
             field("Reason (optional)", "reason", max_length=300),
             confirmation(OnCallState.override_warnings, "Add it anyway"),
         ),
-        _override_dialog(
+        confirming_dialog(
             "remove-override",
             "Remove the override",
             OnCallState.remove_override,
@@ -183,17 +191,4 @@ def dialogs() -> rx.Component:
             OnCallState.reset_subscriptions,
             rx.el.p("All subscriptions stop updating, and everybody has to subscribe again with a new link."),
         ),
-    )
-
-
-def _override_dialog(name: str, title: str, handler: EventHandler, *fields: rx.Component) -> rx.Component:
-    """Render a dialog like `form_dialog`, which withdraws its request for a confirmation when it closes."""
-    cancel = rx.el.button("Cancel", type="button", class_name="quiet-button", data_closes="")
-    return ReportingDialog.create(
-        rx.el.div(rx.el.h2(title), cancel, class_name="panel-head"),
-        control_form(*fields, submit(title, CONTROL), on_submit=handler, reset=False),
-        problem(CONTROL),
-        data_dialog=name,
-        aria_label=title,
-        on_close=OnCallState.forget_warnings,
     )

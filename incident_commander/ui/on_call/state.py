@@ -22,6 +22,7 @@ from ...views.operations import Operations
 from ..hosting.links import server_url
 from ..operator import CALLER, TOAST, OperatorState, act, sentence, zone_of
 from ..services import NotRunning, running
+from .absence_rows import AbsenceRow, read_absences
 from .reading import ChangeRow, read_page
 from .route_rows import RouteRow, route_row
 from .rows import EVERYBODY, RecipientRow, ScheduleCard
@@ -60,7 +61,8 @@ class OnCallState(OperatorState):
         names: The names of all people. The other lists hold only the entries of the current page.
         providers: Twilio and the mail server. The list is empty unless the viewer is an admin.
         routes_returned: Whether old saved routes apply again, because the routes file was unset.
-        override_warnings: The effects of an override's addition or removal that the viewer is asked to confirm.
+        override_warnings: The effects of a change to an override or an absence that the viewer is asked to confirm.
+        own_person, acts_for_others: For whom the viewer may enter and cover absences. See `Actor`.
     """
 
     ready: bool = False
@@ -93,6 +95,10 @@ class OnCallState(OperatorState):
     unconnected: str = ""
     providers: list[ProviderRow] = []
     incoming_texts_url: str = ""
+    absences: list[AbsenceRow] = []
+    unlisted_absences: int = 0
+    own_person: str = ""
+    acts_for_others: bool = False
     _unconfirmed: list[str] = []
 
     @rx.event()
@@ -135,21 +141,21 @@ class OnCallState(OperatorState):
                 asked["replaces"] = form["replaces"]
             times = {"starts_at": typed_time(form["starts"], zone), "ends_at": typed_time(form["ends"], zone)}
             added = await operations.overrides.add(
-                by, OverrideAsked.model_validate(asked | times), _confirmed(self, form)
+                by, OverrideAsked.model_validate(asked | times), confirmed_warnings(self, form)
             )
             period = f"from {shift_time(added.starts_at)} to {shift_time(added.ends_at)}"
             return f"{added.person} is on call for {added.schedule}{added.in_place_of} {period}."
 
-        await _apply(self, CONTROL, form, change)
+        await apply_change(self, CONTROL, form, change)
 
     @rx.event(background=True)
     async def remove_override(self, form: Form) -> None:
 
         async def change(operations: Operations, by: str, form: Form) -> str:
-            removed = await operations.overrides.remove(by, form["id"], _confirmed(self, form))
+            removed = await operations.overrides.remove(by, form["id"], confirmed_warnings(self, form))
             return f"The override for {removed.person} was removed."
 
-        await _apply(self, CONTROL, form, change)
+        await apply_change(self, CONTROL, form, change)
 
     @rx.event(background=True)
     async def reset_subscriptions(self, form: Form) -> None:
@@ -159,7 +165,7 @@ class OnCallState(OperatorState):
             await reset_subscriptions(operations.database, by)
             return "The calendar links were reset. The old links no longer work."
 
-        await _apply(self, CONTROL, form, change)
+        await apply_change(self, CONTROL, form, change)
 
     @rx.event(background=True)
     async def send_test(self, form: Form) -> None:
@@ -175,13 +181,14 @@ class OnCallState(OperatorState):
                 self.tests = [*self.tests, *rows]
             return ""
 
-        await _apply(self, f"{TEST}{form.get('name')}", form, change)
+        await apply_change(self, f"{TEST}{form.get('name')}", form, change)
 
     async def _read(self) -> None:
         try:
             query = self.router.url.query_parameters
             with reading_in(zone_of(self)):  # an action also calls this method, and actions run in UTC
                 shown = await read_page(running().operations, CALLER.get().rights, server_url(self.router), query)
+                shown |= await read_absences(running().operations, CALLER.get())
         except NotRunning as error:
             self.trouble = f"{sentence(str(error))}."
             return
@@ -207,9 +214,11 @@ def shown_to(state: OnCallState, sentences: Iterable[str], operations: Operation
         return [in_reader_zone(each, zones, utc_now()) for each in sentences]
 
 
-async def _apply(
+async def apply_change(
     state: OnCallState, control: str, form: Form, change: Callable[[Operations, str, Form], Awaitable[str]]
 ) -> None:
+    """Make a change and reload the page, or ask the viewer to confirm the change's effects."""
+
     async def work(operations: Operations, by: str) -> str:
         answers = defaultdict(str, {name: str(each or "") for name, each in form.items()})
         try:
@@ -227,7 +236,7 @@ async def _apply(
     await act(state, control, work)
 
 
-def _confirmed(state: OnCallState, form: Form) -> list[str]:
+def confirmed_warnings(state: OnCallState, form: Form) -> list[str]:
     """Return the warnings that the viewer was shown, if they have ticked the box below them."""
     return list(state._unconfirmed) if form["confirm"] and state.override_warnings else []
 

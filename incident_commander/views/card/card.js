@@ -10,6 +10,7 @@ function showLocally(time) {
   const moment = new Date(time.dateTime);
   const isDistant = !("clock" in time.dataset) && Math.abs(moment - Date.now()) >= 12 * 3600_000;
   const day = "date" in time.dataset || isDistant ? { day: "numeric", month: "short" } : {};
+  if ("weekday" in time.dataset) day.weekday = "short";
   time.title = time.textContent;
   time.textContent = moment.toLocaleString("en-GB", { ...day, ...zone, hour: "2-digit", minute: "2-digit" }).replace(/ GMT(?=[+-])/, " UTC");
 }

@@ -77,6 +77,11 @@ def refusal_page(heading: str, reason: str, *choices: Choice) -> str:
     return _page(heading, f"<h1>{escape(heading)}</h1><p>{escape(reason)}</p>{buttons}")
 
 
+def offer_page(title: str, content: str, offer: Offer) -> str:
+    """Return a page in the card's style that belongs to no incident. `content` is HTML."""
+    return _page(title, content + _footer(offer))
+
+
 @cache
 def card_policy() -> str:
     """Return the Content-Security-Policy of these pages, which allows only the card's own script."""

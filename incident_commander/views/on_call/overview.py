@@ -27,7 +27,14 @@ MOST_CHANGES = 10
 MAX_LISTED = 1000
 """How many schedules, people and shared channels one overview lists, of each."""
 TWO_WEEKS = timedelta(days=14)
-_CHANGES: tuple[EventKind, ...] = ("override.set", "override.removed", "routes.changed")
+_CHANGES: tuple[EventKind, ...] = (
+    "override.set",
+    "override.removed",
+    "routes.changed",
+    "absence.added",
+    "absence.covered",
+    "absence.cancelled",
+)
 
 
 class OnCallTurn(Value):

@@ -1,0 +1,79 @@
+"""Routes to list, enter, cover and cancel absences."""
+
+from collections.abc import Awaitable
+from typing import Annotated
+
+from fastapi import APIRouter, Path, Query, Request
+
+from ...access import Operator, Unauthenticated
+from ...paging.on_call.absences.decisions import Decision
+from ...paging.on_call.absences.requests import AbsenceAsked, Actor, AlreadyCovered, CoverAsked, UnknownAbsence
+from ...paging.on_call.overrides import BadOverride
+from ...views.on_call.absences import MAX_LISTED, AbsenceList, AbsenceOverview, absence_list, decided_overview
+from ...views.operations import Operations
+from ..body import body_of, read_as
+from ..operators import GUARDED, Acting
+from ..problems import Problem, Refused
+
+PATH = "/api/on-call/absences"
+AbsenceId = Annotated[str, Path(max_length=64)]
+_Offset = Annotated[int, Query(ge=0, description="How many absences to skip")]
+_Limit = Annotated[int, Query(ge=1, le=MAX_LISTED, description="How many absences to return")]
+_UNKNOWN: dict[int | str, dict[str, object]] = {
+    404: {"model": Problem, "description": "There is no such absence, or it has ended."}
+}
+
+
+def absences_router(operations: Operations) -> APIRouter:
+    """Create the routes below `/api/on-call/absences`. They need no confirmation, and return any `warnings`."""
+    router = APIRouter(tags=["on call"], responses=GUARDED)
+
+    def actor_of(operator: Operator) -> Actor:
+        if not operator.is_signed_in:
+            raise Unauthenticated("token", "this needs the operator token or an account", "sign in, or send a token")
+        return Actor.of(operator, operations.notifications.routing)
+
+    @router.get(PATH, summary="List the current and future absences, with their shifts")
+    async def list_absences(operator: Acting, offset: _Offset = 0, limit: _Limit = MAX_LISTED) -> AbsenceList:
+        reader, part = Actor(operator.name), slice(offset, offset + limit)
+        return await operations.absences.read(lambda situation: absence_list(situation, reader, part))
+
+    @router.post(
+        f"{PATH}/preview", summary="Show the shifts of an absence; changes nothing", openapi_extra=body_of(AbsenceAsked)
+    )
+    async def preview_absence(request: Request, operator: Acting) -> AbsenceOverview:
+        actor = actor_of(operator)
+        return await _answer(operations.absences.preview(actor, await read_as(AbsenceAsked, request)), actor)
+
+    @router.post(PATH, summary="Enter an absence, and name or ask for cover", openapi_extra=body_of(AbsenceAsked))
+    async def add_absence(request: Request, operator: Acting) -> AbsenceOverview:
+        actor = actor_of(operator)
+        return await _answer(operations.absences.add(actor, await read_as(AbsenceAsked, request)), actor)
+
+    @router.post(
+        f"{PATH}/{{absence_id}}/cover",
+        summary="Take the uncovered shifts of an absence",
+        openapi_extra=body_of(CoverAsked, required=False),
+        responses={**_UNKNOWN, 409: {"model": Problem, "description": "The shifts are already covered."}},
+    )
+    async def cover_absence(absence_id: AbsenceId, request: Request, operator: Acting) -> AbsenceOverview:
+        actor, asked = actor_of(operator), await read_as(CoverAsked, request, {})
+        return await _answer(operations.absences.accept(actor, absence_id, asked), actor, absence_id)
+
+    @router.delete(f"{PATH}/{{absence_id}}", summary="Cancel an absence", responses=_UNKNOWN)
+    async def cancel_absence(absence_id: AbsenceId, operator: Acting) -> AbsenceOverview:
+        actor = actor_of(operator)
+        return await _answer(operations.absences.cancel(actor, absence_id), actor, absence_id)
+
+    return router
+
+
+async def _answer(change: Awaitable[Decision], actor: Actor, absence_id: str = "") -> AbsenceOverview:
+    try:
+        return decided_overview(await change, actor)
+    except BadOverride as error:
+        raise Refused(422, error.field, error.value, error.problem, error.remedy) from error
+    except UnknownAbsence as error:
+        raise Refused(404, "absence_id", absence_id, str(error), f"GET {PATH} lists them") from error
+    except AlreadyCovered as error:
+        raise Refused(409, "absence_id", absence_id, str(error), f"GET {PATH} shows who covers") from error

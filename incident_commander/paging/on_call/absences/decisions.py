@@ -1,0 +1,211 @@
+"""Decides what entering, covering or cancelling an absence changes, and whom to tell. This stores nothing."""
+
+import secrets
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from ....access.rights import Forbidden
+from ....domain.absence import AgreedCover
+from ...routes.routing import Routing
+from ...schedules.wording import people_text
+from ..changes import Comparison
+from ..outlook import snapshot
+from ..overrides import known_name
+from ..roster import OnCall
+from ..shift_notices import shift_notices
+from .following import follow
+from .messages import Letter, period_of
+from .requests import MAX_ABSENCES, AbsenceAsked, Actor, AlreadyCovered, BadAbsence, CoverAsked, UnknownAbsence
+from .shifts import AbsentShift, is_free, limits_of, may_volunteer, shifts_in, uncovered_shifts
+from .stored import StoredAbsence
+
+
+@dataclass(frozen=True, slots=True)
+class Decision:
+    """An absence as it is to be stored, with its shifts, the effects to confirm and the messages to send."""
+
+    absence: StoredAbsence
+    letters: Sequence[Letter]
+    shifts: Sequence[AbsentShift] = ()
+    warnings: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class Situation:
+    """The absences, routes and schedules at one moment. `routing` is a snapshot, which this object may change."""
+
+    routing: Routing
+    absences: Sequence[StoredAbsence]
+    now: datetime
+    on_call: OnCall = field(init=False)
+
+    def __post_init__(self) -> None:
+        if self.routing.on_call is None:
+            raise BadAbsence("request", "", "there are no schedules", "add one on the On call page")
+        self.routing.on_call.set_away(self.absences)
+        object.__setattr__(self, "on_call", self.routing.on_call)
+
+    @property
+    def current(self) -> list[StoredAbsence]:
+        """The absences that have not ended."""
+        return [each for each in self.absences if each.ends_at > self.now]
+
+    def find(self, absence_id: str) -> StoredAbsence:
+        """Return a current or future absence. Raises UnknownAbsence."""
+        found = next((each for each in self.current if each.id == absence_id), None)
+        if found is None:
+            raise UnknownAbsence("this absence was cancelled, has ended or does not exist")
+        return found
+
+    def changed(self, absence: StoredAbsence) -> "Situation":
+        """Return the situation with an absence added or replaced."""
+        absences = {each.id: each for each in self.absences} | {absence.id: absence}
+        return Situation(snapshot(self.routing), list(absences.values()), self.now)
+
+
+def enter(before: Situation, actor: Actor, asked: AbsenceAsked) -> Decision:
+    """Decide on a new absence. Raises BadOverride or Forbidden."""
+    person, (start, end) = _person(before, actor, asked.person), asked.period(before.now)
+    schedules = before.on_call.schedules_of(person, start, end)
+    absence = StoredAbsence(
+        id=f"abs-{secrets.token_hex(6)}",
+        person=person,
+        starts_at=start,
+        ends_at=end,
+        time_zone=asked.time_zone or (before.on_call.zone(schedules[0]).key if schedules else "UTC"),
+        by=actor.name,
+        reason=asked.reason,
+        ask=tuple(dict.fromkeys(_colleague(before, "ask", each, person) for each in asked.ask)),
+    )
+    _check_room(before, absence)
+    cause = f"{actor.name} entered that {person} is away {period_of(absence, before.now)}."
+    if asked.cover:
+        cover = AgreedCover(person=_colleague(before, "cover", asked.cover, person), since=before.now)
+        _check_present(before, "cover", cover.person, uncovered_shifts(before.on_call, absence, before.now))
+        absence = absence.updated({"covers": (cover,)})
+        cause += f" {cover.person} covers all of their shifts."
+    limits = limits_of(before.routing, absence, before.now)
+    told = [each.person for each in absence.covers]
+    return _decided(before, absence, f"{person} is away", cause, told, limits)
+
+
+def cover(before: Situation, actor: Actor, absence_id: str, asked: CoverAsked) -> Decision:
+    """Decide on a colleague's acceptance. Raises UnknownAbsence, AlreadyCovered, BadOverride or Forbidden."""
+    absence = before.find(absence_id)
+    person = _colleague(before, "person", _person(before, actor, asked.person), absence.person)
+    schedule = asked.schedule and known_name("schedule", asked.schedule, before.on_call.schedules)
+    shifts = [each for each in shifts_in(before.on_call, absence, before.now) if schedule in (None, each.schedule)]
+    wanted = [each for each in shifts if not each.is_covered]
+    if not wanted:
+        others = list(dict.fromkeys(name for each in shifts for name in each.covered_by))
+        taken = f"these shifts are already covered by {people_text(others)}"
+        raise AlreadyCovered(taken if others else f"{absence.person} has no such shift left to cover")
+    if not actor.acts_for_others and not may_volunteer(before.on_call, absence, person, wanted):
+        raise Forbidden("you can cover only if you were asked, or if you share the schedule")
+    _check_present(before, "person", person, wanted)
+    agreed = AgreedCover(person=person, schedule=schedule, since=before.now)
+    absence = absence.updated({"covers": (*absence.covers, agreed)})
+    subject = f"{person} covers for {absence.person} in {people_text(sorted({each.schedule for each in wanted}))}"
+    cause = f"{subject}."
+    if actor.person != person:
+        cause += f" {actor.name} entered this."
+    on_call = before.changed(absence).on_call
+    left = uncovered_shifts(on_call, absence, before.now)
+    turns = (turn for each in wanted for turn in on_call.turns(each.schedule, each.start, each.end))
+    if all(each in left for each in wanted) or not any(person in turn.people for turn in turns):
+        problem = f"{person} is already on call during these shifts, or an override replaces them"
+        raise BadAbsence("person", person, problem, "another colleague has to take them")
+    told = [person]
+    if not left:
+        told += absence.asked
+        cause += " No more cover is needed."
+    return _decided(before, absence, subject, cause, told)
+
+
+def cancel(before: Situation, actor: Actor, absence_id: str) -> Decision:
+    """Decide on a cancellation. An absence that has begun ends now. Raises UnknownAbsence or Forbidden."""
+    absence, now = before.find(absence_id), before.now
+    actor.require(absence.person)
+    ended = absence.updated({"ends_at": max(now, absence.starts_at), "announced": ()})
+    after = before.changed(ended)
+    comparison = Comparison.of(before.routing, after.routing, now, absence)
+    cause = f"{actor.name} cancelled the absence of {absence.person} {period_of(absence, now)}. No cover is needed."
+    told = [absence.person, *(each.person for each in absence.covers), *(absence.asked if absence.announced else ())]
+    warnings = comparison.warnings()
+    texts = dict.fromkeys(told, cause) | shift_notices(cause, comparison.shifts, now)
+    subject = f"The absence of {absence.person} was cancelled"
+    letters = _letters(subject, texts, comparison.lost_backups())
+    return Decision(ended, letters, (), warnings)
+
+
+def review(situation: Situation) -> list[Decision]:
+    """Decide on the requests and reminders that are due, because shifts have changed or time has passed."""
+    decisions = []
+    for absence in situation.current:
+        followed = follow(situation.routing, situation.on_call, absence, situation.now)
+        own = [Letter(absence.person, followed.subject, followed.status)] if followed.subject else []
+        if followed.absence != absence:
+            decisions.append(Decision(followed.absence, [*own, *followed.requests]))
+    return decisions
+
+
+def _decided(
+    before: Situation,
+    absence: StoredAbsence,
+    subject: str,
+    cause: str,
+    told: Collection[str],
+    limits: Sequence[str] = (),
+) -> Decision:
+    """Tell the absent person, the people in `told` and everybody whose shifts change. All of them get the warnings."""
+    after, now = before.changed(absence), before.now
+    comparison = Comparison.of(before.routing, after.routing, now, absence)
+    warnings = [*comparison.lost_backups(), *comparison.absent_on_call()]
+    followed = follow(after.routing, after.on_call, absence, now)
+    texts = dict.fromkeys((absence.person, *told), cause) | shift_notices(cause, comparison.shifts, now)
+    texts[absence.person] = "\n".join((texts[absence.person], followed.status, *limits))
+    letters = _letters(subject, texts, warnings)
+    shifts = shifts_in(after.on_call, absence, now)
+    return Decision(followed.absence, [*letters, *followed.requests], shifts, [*warnings, *limits])
+
+
+def _letters(subject: str, texts: Mapping[str, str], warnings: Sequence[str]) -> list[Letter]:
+    notes = ["This change was made despite these warnings:", *(f"- {each}" for each in warnings)] if warnings else []
+    return [Letter(person, subject, "\n".join((text, *notes))) for person, text in texts.items()]
+
+
+def _person(situation: Situation, actor: Actor, name: str | None) -> str:
+    """Return the person for whom the actor acts."""
+    if not (name := name or actor.person):
+        actor.require("")
+        raise BadAbsence("person", "", "your account is not linked to a person", "choose the person")
+    person = known_name("person", name, situation.on_call.people)
+    actor.require(person)
+    return person
+
+
+def _colleague(situation: Situation, part: str, name: str, absent: str) -> str:
+    colleague = known_name(part, name, situation.on_call.people)
+    if colleague == absent:
+        raise BadAbsence(part, name, "a person cannot cover for themselves", "choose somebody else")
+    if not situation.routing.named[colleague].is_reachable:
+        problem = f"there is no channel on which to page {colleague}"
+        raise BadAbsence(part, name, problem, "add one for them, or choose somebody else")
+    return colleague
+
+
+def _check_present(situation: Situation, part: str, colleague: str, shifts: Sequence[AbsentShift]) -> None:
+    if shifts and not any(is_free(situation.on_call, colleague, each) for each in shifts):
+        problem = f"these shifts are during the absence of {colleague}"
+        raise BadAbsence(part, colleague, problem, "another colleague has to take them")
+
+
+def _check_room(situation: Situation, absence: StoredAbsence) -> None:
+    current = situation.current
+    for other in current:
+        if other.person == absence.person and other.overlaps(absence.starts_at, absence.ends_at):
+            problem = f"there is already an absence of {absence.person} {period_of(other, situation.now)}"
+            raise BadAbsence("starts_at", absence.starts_at.isoformat(), problem, "cancel it, or choose other days")
+    if len(current) >= MAX_ABSENCES:
+        raise BadAbsence("request", "", f"there are {MAX_ABSENCES:,} absences, which is the limit", "cancel one first")

@@ -1,0 +1,58 @@
+"""Writes the messages about an absence. They never include its reason, because their readers may have no account."""
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import NamedTuple
+from zoneinfo import ZoneInfo
+
+from ....domain.absence import Absence
+from ...schedules.wording import people_text, period_text
+from ..roster import OnCall
+from ..shift_notices import MAX_LISTED
+from .shifts import AbsentShift
+
+
+class Letter(NamedTuple):
+    """A message for one person. If `offers_cover` is true, it gets a link with which they can accept."""
+
+    person: str
+    subject: str
+    body: str
+    offers_cover: bool = False
+
+
+def period_of(absence: Absence, now: datetime) -> str:
+    return period_text(absence.starts_at, absence.ends_at, ZoneInfo(absence.time_zone), now)
+
+
+def start_of(absence: Absence) -> str:
+    """Return the day on which an absence starts, as `from 5 Jan`."""
+    start = absence.starts_at.astimezone(ZoneInfo(absence.time_zone))
+    return f"from {start.day} {start:%b}"
+
+
+def request_for_cover(
+    on_call: OnCall, absence: Absence, colleague: str, shifts: Sequence[AbsentShift], now: datetime
+) -> Letter:
+    period = period_of(absence, now)
+    heading = f"{absence.person} is away {period}, and stays on call until somebody takes these shifts:"
+    return Letter(colleague, f"Can you cover for {absence.person}?", _listed(heading, on_call, shifts, now), True)
+
+
+def still_on_call(on_call: OnCall, shifts: Sequence[AbsentShift], asked: Sequence[str], now: datetime) -> str:
+    """Return the text that tells the absent person which shifts are still theirs."""
+    if not shifts:
+        return "You have no uncovered shifts in this period."
+    listed = _listed("You stay on call for these shifts until somebody accepts them:", on_call, shifts, now)
+    if not asked:
+        return f"{listed}\nNo colleague could be asked. Choose somebody to cover on the On call page."
+    return f"{listed}\n{people_text(asked)} {'have' if len(asked) > 1 else 'has'} been asked."
+
+
+def _listed(heading: str, on_call: OnCall, shifts: Sequence[AbsentShift], now: datetime) -> str:
+    lines = [
+        f"- {each.schedule} {period_text(each.start, each.end, on_call.zone(each.schedule), now)}"
+        for each in shifts[:MAX_LISTED]
+    ]
+    more = [f"- and {len(shifts) - MAX_LISTED:,} more"] if len(shifts) > MAX_LISTED else []
+    return "\n".join((heading, *lines, *more))

@@ -1,0 +1,127 @@
+"""Enters, covers and cancels absences. Each change is stored in the transaction that queues its messages."""
+
+import asyncio
+from collections.abc import Callable, Collection, Sequence
+from datetime import datetime, timedelta
+from typing import TypeVar
+
+from ....domain.event import INSTALLATION, EventKind
+from ....store import Database, Unit
+from ....store.manual_changes import append
+from ...service import Notifications
+from ..changes import require_confirmation
+from ..outlook import snapshot
+from ..overrides import Overrides
+from ..threads import computed
+from . import decisions
+from .decisions import Decision, Situation
+from .messages import Letter, start_of
+from .requests import AbsenceAsked, Actor, CoverAsked
+from .stored import StoredAbsence, absences_in, absences_text, store_absences
+
+T = TypeVar("T")
+
+REVIEW_EVERY = timedelta(minutes=1)
+"""How often reminders are looked for while no shift changes."""
+
+
+class Absences:
+    """Manages absences, by the clock of the database.
+
+    As with overrides, `confirmed` holds the warnings that a person has accepted, and Unconfirmed is raised if there are
+    others. If it is None, the change is made. The functions of `decisions` list the other errors.
+    """
+
+    def __init__(self, database: Database, notifications: Notifications, overrides: Overrides) -> None:
+        self._database, self._notifications, self._overrides = database, notifications, overrides
+        self._changing = asyncio.Lock()
+        self._reviewed: tuple[int, datetime] | None = None
+
+    async def read(self, view: Callable[[Situation], T]) -> T:
+        """Return a view of the absences, which is computed in a thread."""
+        _, result = await self._computed(view, for_viewer=True)
+        return result
+
+    async def preview(self, actor: Actor, asked: AbsenceAsked) -> Decision:
+        """Return what `add` would do, without changing anything."""
+        return await self.read(lambda situation: decisions.enter(situation, actor, asked))
+
+    async def add(self, actor: Actor, asked: AbsenceAsked, confirmed: Collection[str] | None = None) -> Decision:
+        """Enter an absence, and tell the colleague who covers or ask colleagues to."""
+        return await self._change(
+            "absence.added", actor, confirmed, lambda situation: decisions.enter(situation, actor, asked)
+        )
+
+    async def accept(
+        self, actor: Actor, absence_id: str, asked: CoverAsked, confirmed: Collection[str] | None = None
+    ) -> Decision:
+        """Give uncovered shifts to a colleague. Of several who accept the same shifts, only the first gets them."""
+        return await self._change(
+            "absence.covered", actor, confirmed, lambda situation: decisions.cover(situation, actor, absence_id, asked)
+        )
+
+    async def cancel(self, actor: Actor, absence_id: str, confirmed: Collection[str] | None = None) -> Decision:
+        """Give the person their shifts back, and tell those who covered."""
+        return await self._change(
+            "absence.cancelled", actor, confirmed, lambda situation: decisions.cancel(situation, actor, absence_id)
+        )
+
+    async def look(self) -> None:
+        """Ask for cover of shifts that absent people have gained, and send reminders. The leader runs this."""
+        await self._overrides.load()
+        on_call, now = self._notifications.routing.on_call, self._database.now()
+        if on_call is None or not on_call.away:
+            return
+        revision = on_call.revision
+        if self._reviewed and self._reviewed[0] == revision and now < self._reviewed[1] + REVIEW_EVERY:
+            return
+        text, due = await self._computed(decisions.review)
+        if due:
+            async with self._database.write() as unit:
+                if not await self._store(unit, text, due):
+                    return  # the next look starts from the change that came first
+        self._reviewed = revision, now
+
+    async def _change(
+        self, kind: EventKind, actor: Actor, confirmed: Collection[str] | None, decide: Callable[[Situation], Decision]
+    ) -> Decision:
+        """Make a decision and store it. If another worker has changed an absence in the meantime, decide again."""
+        async with self._changing:
+            is_stored = False
+            while not is_stored:
+                await self._overrides.load()
+                text, decision = await self._computed(decide)
+                require_confirmation(decision.warnings, confirmed)
+                async with self._database.write(urgent=True) as unit:
+                    if is_stored := await self._store(unit, text, [decision]):
+                        await append(unit, INSTALLATION, kind, actor.name, decision.absence.payload())
+        await self._overrides.load()
+        self._notifications.courier.wake()
+        return decision
+
+    async def _computed(self, work: Callable[[Situation], T], *, for_viewer: bool = False) -> tuple[str, T]:
+        """Return the text of the stored absences, and the result of `work` for them."""
+        async with self._database.read() as unit:
+            text = await absences_text(unit)
+        routing, now = snapshot(self._notifications.routing), self._database.now()
+        return text, await computed(lambda: work(Situation(routing, absences_in(text), now)), for_viewer=for_viewer)
+
+    async def _store(self, unit: Unit, text: str, decided: Sequence[Decision]) -> bool:
+        """Store decisions and queue their messages. Return False instead if the absences are no longer `text`."""
+        if await absences_text(unit) != text:
+            return False
+        absences = {each.id: each for each in (*absences_in(text), *(each.absence for each in decided))}
+        await store_absences(unit, absences.values(), self._database.now())
+        for decision in decided:
+            for letter in decision.letters:
+                await self._send(unit, decision.absence, letter)
+        return True
+
+    async def _send(self, unit: Unit, absence: StoredAbsence, letter: Letter) -> None:
+        notifications = self._notifications
+        link = f"{notifications.page}/on-call"
+        if letter.offers_cover:
+            link = notifications.links.cover_link(absence.id, letter.person, absence.ends_at)
+        # Of several waiting messages with one subject, only the newest is sent.
+        subject = f"{letter.subject} ({start_of(absence)})"
+        await notifications.tell(unit, [letter.person], subject, letter.body, link=link)

@@ -1,0 +1,120 @@
+"""Finds the shifts in an absence, who covers each of them, and who could."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
+
+from ....domain.absence import Absence
+from ....domain.base import UtcDatetime, Value
+from ...routes.routing import Routing
+from ...schedules.shifts import AHEAD
+from ...schedules.turns import Turn, turns_within
+from ...schedules.wording import people_text
+from ..roster import OnCall
+from .requests import MAX_ASKED
+from .stored import StoredAbsence
+
+
+class AbsentShift(Value):
+    """A shift of the absent person, or the part of it that is within the absence and has not passed.
+
+    Attributes:
+        is_covered: Whether the absent person is off call. If it is false, they are still paged.
+        covered_by: Who is on call instead. It is empty for a covered backup shift that nobody is left to take.
+    """
+
+    schedule: str
+    start: UtcDatetime
+    end: UtcDatetime
+    is_covered: bool = False
+    covered_by: tuple[str, ...] = ()
+
+
+def shifts_in(on_call: OnCall, absence: Absence, now: datetime) -> list[AbsentShift]:
+    """Return the shifts that the person would have without cover, and any others that they have, earliest first."""
+    start, end = max(now, absence.starts_at), absence.ends_at
+    if start >= end:
+        return []
+    uncovered = on_call
+    if absence.covers:
+        uncovered = on_call.snapshot()
+        uncovered.set_away([each for each in on_call.away if each.id != absence.id])
+    found: list[AbsentShift] = []
+    for schedule in on_call.schedules_of(absence.person, start, end):
+        found += _merged(_parts(schedule, absence.person, uncovered, on_call, start, end))
+    return sorted(found, key=lambda each: each.start)
+
+
+def uncovered_shifts(on_call: OnCall, absence: Absence, now: datetime) -> list[AbsentShift]:
+    """Return the shifts for which the absent person is still on call, earliest first."""
+    return [each for each in shifts_in(on_call, absence.updated({"covers": ()}), now) if not each.is_covered]
+
+
+def colleagues_to_ask(routing: Routing, absence: StoredAbsence, shifts: Sequence[AbsentShift]) -> list[str]:
+    """Return the colleagues to ask for these shifts: those whom the person chose, or else those who share them."""
+    if routing.on_call is None:
+        return []
+    on_call, found = routing.on_call, []
+    for shift in shifts:
+        candidates = absence.ask or on_call.in_order(on_call.members(shift.schedule, shift.start))
+        found += [each for each in candidates if each not in found and is_free(on_call, each, shift)]
+    return [each for each in found if each in routing.named and routing.named[each].is_reachable][:MAX_ASKED]
+
+
+def may_volunteer(on_call: OnCall, absence: StoredAbsence, person: str, shifts: Iterable[AbsentShift]) -> bool:
+    """Return whether a person was asked, or shares the schedule of each shift. Others must not get its pages."""
+    if person == absence.person:
+        return False
+    return person in absence.asked or all(person in on_call.members(each.schedule, each.start) for each in shifts)
+
+
+def is_free(on_call: OnCall, person: str, shift: AbsentShift) -> bool:
+    """Return whether a person is present for at least a part of a shift."""
+    own = on_call.away_of(person)
+    return not any(each.starts_at <= shift.start and shift.end <= each.ends_at for each in own)
+
+
+def limits_of(routing: Routing, absence: Absence, now: datetime) -> list[str]:
+    """Return a sentence for each way in which the person can be paged that the list of their shifts does not show."""
+    on_call, person = routing.on_call, absence.person
+    if on_call is None or routing.file is None or person not in on_call.people:
+        return [f"{person} is no longer in the routes. If they were renamed, enter the absence again."]
+    numbers = [str(at) for at, each in enumerate(routing.file.routes, 1) if person in (*each.notify, *each.then)]
+    found = []
+    if numbers:
+        routes = f"Routes {people_text(numbers)} page" if len(numbers) > 1 else f"Route {numbers[0]} pages"
+        found.append(f"{routes} {person} by name, even during the absence. An admin can change that under Escalation.")
+    for name in (name for name, each in on_call.schedules.items() if each.is_external):
+        if not on_call.is_known(name):
+            found.append(f"The calendar of {name} could not be read, so its shifts are not listed yet.")
+        elif absence.ends_at > now + AHEAD and person in on_call.members(name, now):
+            found.append(f"The calendar of {name} is read {AHEAD.days} days ahead, so later shifts are not listed yet.")
+    return found
+
+
+def _parts(
+    schedule: str, person: str, uncovered: OnCall, actual: OnCall, start: datetime, end: datetime
+) -> Iterator[AbsentShift]:
+    planned = uncovered.turns(schedule, start, end)
+    current = planned if uncovered is actual else actual.turns(schedule, start, end)
+    for was in planned:
+        yield from _compared(schedule, person, was, turns_within(current, was.start, was.end))
+
+
+def _compared(schedule: str, person: str, was: Turn, current: Iterable[Turn]) -> Iterator[AbsentShift]:
+    for turn in current:
+        if person in turn.people:
+            yield AbsentShift(schedule=schedule, start=turn.start, end=turn.end)
+        elif person in was.people:
+            instead = tuple(each for each in turn.people if each not in was.people) or turn.people
+            yield AbsentShift(schedule=schedule, start=turn.start, end=turn.end, is_covered=True, covered_by=instead)
+
+
+def _merged(parts: Iterable[AbsentShift]) -> list[AbsentShift]:
+    merged: list[AbsentShift] = []
+    for part in parts:
+        last = merged[-1] if merged else None
+        if last and (last.end, last.is_covered, last.covered_by) == (part.start, part.is_covered, part.covered_by):
+            merged[-1] = last.updated({"end": part.end})
+        else:
+            merged.append(part)
+    return merged

@@ -1,0 +1,59 @@
+"""Reads and writes absences in the caller's transaction."""
+
+from collections.abc import Iterable
+from datetime import datetime
+
+from pydantic import TypeAdapter
+
+from ....domain.absence import Absence
+from ....domain.base import JsonObject, UtcDatetime, Value
+from ....store import Unit
+from ..stored_overrides import KEPT
+
+_NAME = "on-call absences"
+
+
+class AnnouncedShift(Value):
+    """An uncovered shift that the absent person has been told about. `remind_at` is None once they were reminded."""
+
+    schedule: str
+    start: UtcDatetime
+    end: UtcDatetime
+    remind_at: UtcDatetime | None = None
+
+
+class StoredAbsence(Absence):
+    """An absence, with the fields that the ledger does not get.
+
+    Attributes:
+        ask: The colleagues whom the person chose to ask. If there are none, those who share a schedule are asked.
+        asked: The colleagues who have been asked so far.
+    """
+
+    reason: str = ""
+    ask: tuple[str, ...] = ()
+    asked: tuple[str, ...] = ()
+    announced: tuple[AnnouncedShift, ...] = ()
+
+    def payload(self) -> JsonObject:
+        """Return the payload of the absence's ledger events."""
+        return self.model_dump(mode="json", include=set(Absence.model_fields), exclude_none=True)
+
+
+_BY_ID = TypeAdapter(dict[str, StoredAbsence])
+
+
+async def absences_text(unit: Unit) -> str:
+    """Return the absences as they are stored. Comparing two such texts is much cheaper than parsing one."""
+    return await unit.values.document(_NAME) or "{}"
+
+
+def absences_in(text: str) -> list[StoredAbsence]:
+    """Parse the result of `absences_text`."""
+    return list(_BY_ID.validate_json(text).values())
+
+
+async def store_absences(unit: Unit, absences: Iterable[StoredAbsence], now: datetime) -> None:
+    """Replace all absences. One that has ended is stored for as long as an override is."""
+    kept = {each.id: each for each in absences if each.ends_at > max(each.starts_at, now - KEPT)}
+    await unit.values.put_document(_NAME, _BY_ID.dump_json(kept, exclude_defaults=True).decode())

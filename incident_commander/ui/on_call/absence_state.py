@@ -1,0 +1,93 @@
+"""The event handlers that enter, cover and cancel absences."""
+
+from collections import defaultdict
+from datetime import tzinfo
+
+import reflex as rx
+
+from ...domain.base import utc_now
+from ...domain.texts.reader_zone import reading_in, typed_time
+from ...paging.on_call.absences.requests import AbsenceAsked, Actor, CoverAsked
+from ...views.on_call.absences import decided_overview
+from ...views.operations import Operations
+from ..operator import CALLER, act, zone_of
+from .absence_rows import AbsenceRow, absence_row
+from .state import CONTROL, Form, OnCallState, apply_change, confirmed_warnings, shown_to
+
+PREVIEW = "absence preview"
+
+
+class AbsenceState(OnCallState):
+    """The absence that the viewer is entering. `preview.person` is empty until they have filled in the form."""
+
+    preview: AbsenceRow = AbsenceRow()
+    _form: dict[str, str] = {}
+
+    @rx.event(background=True)
+    async def show_shifts(self, form: Form) -> None:
+        """Show the shifts of the absence in the form, and its effects. This changes nothing."""
+
+        async def work(operations: Operations, _: str) -> str:
+            actor, zone, answers = _actor(operations), zone_of(self), {k: str(v or "") for k, v in form.items()}
+            decision = await operations.absences.preview(actor, asked_in(answers, zone))
+            with reading_in(zone):
+                row = absence_row(decided_overview(decision, actor), utc_now(), is_preview=True)
+            async with self:
+                self.preview, self._form, self._unconfirmed = row, answers, list(decision.warnings)
+                self.override_warnings = shown_to(self, decision.warnings, operations)
+            return ""
+
+        await act(self, PREVIEW, work)
+
+    @rx.event()
+    def back(self) -> None:
+        """Return from the preview to the form."""
+        self.preview, self._form, self.override_warnings = AbsenceRow(), {}, []
+
+    @rx.event(background=True)
+    async def add_absence(self, form: Form) -> None:
+        """Enter the absence that the preview shows."""
+
+        async def change(operations: Operations, _: str, form: Form) -> str:
+            actor, asked = _actor(operations), asked_in(dict(self._form), zone_of(self))
+            decision = await operations.absences.add(actor, asked, confirmed_warnings(self, form))
+            return f"The absence was saved. {absence_row(decided_overview(decision, actor), utc_now()).status}"
+
+        await apply_change(self, CONTROL, form, change)
+
+    @rx.event(background=True)
+    async def cover_absence(self, form: Form) -> None:
+
+        async def change(operations: Operations, _: str, form: Form) -> str:
+            asked = CoverAsked(person=form["person"] or None, schedule=form["schedule"] or None)
+            confirmed = confirmed_warnings(self, form)
+            absence = (await operations.absences.accept(_actor(operations), form["id"], asked, confirmed)).absence
+            return f"The shifts of {absence.person} were given to {absence.covers[-1].person}."
+
+        await apply_change(self, CONTROL, form, change)
+
+    @rx.event(background=True)
+    async def cancel_absence(self, form: Form) -> None:
+
+        async def change(operations: Operations, _: str, form: Form) -> str:
+            decision = await operations.absences.cancel(_actor(operations), form["id"], confirmed_warnings(self, form))
+            return f"The absence was cancelled, and {decision.absence.person} has their shifts back."
+
+        await apply_change(self, CONTROL, form, change)
+
+
+def asked_in(form: Form, zone: tzinfo) -> AbsenceAsked:
+    """Return the request that the form stands for. A day without a time is a whole day in `zone`."""
+    answers = defaultdict(str, form)
+    asked: dict[str, object] = {name: answers[name] for name in ("person", "cover", "reason") if answers[name]}
+    for day, clock, moment in (("first_day", "first_time", "starts_at"), ("last_day", "last_time", "ends_at")):
+        if answers[clock]:
+            asked[moment] = typed_time(f"{answers[day]}T{answers[clock]}", zone)
+        else:
+            asked[day] = answers[day]
+    ask = [name.strip() for name in answers["ask"].split(",") if name.strip()]
+    return AbsenceAsked.model_validate(asked | {"ask": ask, "time_zone": str(zone)})
+
+
+def _actor(operations: Operations) -> Actor:
+    return Actor.of(CALLER.get(), operations.notifications.routing)

@@ -1,0 +1,71 @@
+"""Renders the page on which a colleague takes the shifts of an absent person, without signing in."""
+
+import hashlib
+from collections.abc import Sequence
+from datetime import datetime
+from html import escape
+from urllib.parse import urlencode
+
+from ...paging.on_call.absences.shifts import AbsentShift
+from ...paging.schedules.wording import people_text
+from ..on_call.absences import AbsenceOverview
+from .choices import Choice, Offer
+from .html import offer_page
+
+_MAX_SHIFTS = 31
+"""How many shifts of one schedule the page lists. The rest are only counted."""
+
+
+def cover_page(absence: AbsenceOverview, colleague: str, refusal: str = "") -> str:
+    """Return the page with the absence's shifts, and a button for all uncovered ones and for each schedule."""
+    uncovered = list(dict.fromkeys(each.schedule for each in absence.shifts if not each.is_covered))
+    choices = [Choice(f"Cover {name}", f"?{urlencode({'schedule': name})}", "post") for name in uncovered]
+    if len(uncovered) > 1:
+        choices.insert(0, Choice("Cover all shifts", "?", "post"))
+    own = list(dict.fromkeys(each.schedule for each in absence.shifts if colleague in each.covered_by))
+    state = f"You cover for {absence.person} in {people_text(own)}." if own else ""
+    if not uncovered:
+        state = state or "No cover is needed."
+    heading = f"Can you cover for {absence.person}?" if uncovered else f"{absence.person} is away"
+    stays = " They stay on call until somebody accepts." if uncovered else ""
+    content = (
+        f'<p class="soft">For {escape(colleague)}</p><h1>{escape(heading)}</h1>'
+        f"<p>{escape(absence.person)} is away from {_period(absence.starts_at, absence.ends_at)}.{stays}</p>"
+    )
+    for name in dict.fromkeys(each.schedule for each in absence.shifts):
+        content += _schedule(name, [each for each in absence.shifts if each.schedule == name])
+    return offer_page(heading, content, Offer(refusal or state, tuple(choices), is_done=not refusal))
+
+
+def confirmation_page(warnings: Sequence[str], schedule: str) -> str:
+    """Return the page that asks the colleague to confirm the effects of taking shifts."""
+    heading = "Nothing has changed yet"
+    listed = "".join(f'<p class="callout" data-tone="warn">{escape(each)}</p>' for each in warnings)
+    content = f"<h1>{heading}</h1><p>Check these effects before you take the shifts.</p>{listed}"
+    confirm = Choice("Cover anyway", f"?{urlencode({'schedule': schedule, 'confirm': key_of(warnings)})}", "post")
+    return offer_page(heading, content, Offer("", (confirm, Choice("Back", "?"))))
+
+
+def key_of(warnings: Sequence[str]) -> str:
+    """Return a short text that identifies the warnings that a page has shown."""
+    return hashlib.sha256("\n".join(warnings).encode()).hexdigest()[:16]
+
+
+def _schedule(name: str, shifts: Sequence[AbsentShift]) -> str:
+    items = [f"<li>{_period(each.start, each.end)}{_state(each)}</li>" for each in shifts[:_MAX_SHIFTS]]
+    if len(shifts) > _MAX_SHIFTS:
+        items.append(f"<li>and {len(shifts) - _MAX_SHIFTS:,} more</li>")
+    return f'<section class="step"><h2>{escape(name)}</h2><ul>{"".join(items)}</ul></section>'
+
+
+def _state(shift: AbsentShift) -> str:
+    return f'<p class="soft">Covered by {escape(people_text(shift.covered_by))}</p>' if shift.is_covered else ""
+
+
+def _period(start: datetime, end: datetime) -> str:
+    """Return two times in UTC, which the card's script replaces with the reader's local time."""
+    times = (
+        f'<time data-date data-weekday datetime="{at:%FT%TZ}">{at:%a %d %b %H:%M}&nbsp;UTC</time>'
+        for at in (start, end)
+    )
+    return " to ".join(times)

@@ -1,0 +1,63 @@
+"""Shows absences with their shifts, and who covers each."""
+
+from collections.abc import Sequence
+
+from pydantic import Field
+
+from ...domain.absence import Absence
+from ...domain.base import Value
+from ...paging.on_call.absences.decisions import Decision, Situation
+from ...paging.on_call.absences.requests import Actor
+from ...paging.on_call.absences.shifts import AbsentShift, limits_of, shifts_in
+from ...paging.on_call.absences.stored import StoredAbsence
+
+MAX_LISTED = 100
+"""How many absences one request lists."""
+
+
+class AbsenceOverview(Absence):
+    """An absence with its shifts.
+
+    Attributes:
+        reason: It is left out unless the caller is signed in.
+        asked: The colleagues who have been asked to cover.
+        shifts: The person's shifts in all schedules. They stay on call for each one that is not covered.
+        warnings: The effects that may be unintended, and the ways in which the person can still be paged.
+    """
+
+    reason: str = Field(default="", exclude_if=lambda reason: not reason)
+    asked: tuple[str, ...] = ()
+    shifts: tuple[AbsentShift, ...] = ()
+    warnings: tuple[str, ...] = ()
+
+
+class AbsenceList(Value):
+    """The current and future absences, earliest first. `next_offset` is where they continue, if there are more."""
+
+    absences: tuple[AbsenceOverview, ...]
+    next_offset: int | None = None
+
+
+def absence_list(situation: Situation, reader: Actor, part: slice) -> AbsenceList:
+    """Return a part of the current and future absences."""
+    current = sorted(situation.current, key=lambda each: each.starts_at)
+    listed = tuple(absence_overview(situation, each, reader) for each in current[part])
+    return AbsenceList(absences=listed, next_offset=part.stop if part.stop < len(current) else None)
+
+
+def absence_overview(situation: Situation, absence: StoredAbsence, reader: Actor) -> AbsenceOverview:
+    """Return an absence as the reader may see it."""
+    shifts = shifts_in(situation.on_call, absence, situation.now)
+    return _overview(absence, reader, shifts, limits_of(situation.routing, absence, situation.now))
+
+
+def decided_overview(decision: Decision, reader: Actor) -> AbsenceOverview:
+    """Return the result of a change to an absence."""
+    return _overview(decision.absence, reader, decision.shifts, decision.warnings)
+
+
+def _overview(
+    absence: StoredAbsence, reader: Actor, shifts: Sequence[AbsentShift], warnings: Sequence[str]
+) -> AbsenceOverview:
+    details = {"reason": absence.reason if reader.name else "", "asked": absence.asked}
+    return AbsenceOverview.model_validate({**absence.payload(), **details, "shifts": shifts, "warnings": warnings})
