@@ -4,13 +4,15 @@ import pytest
 
 from incident_commander.domain.alert import Alert
 from incident_commander.domain.matchers import LabelMatcher
+from incident_commander.onboarding.importing.conversion.plan import plan_import
 from incident_commander.onboarding.importing.sources.opsgenie import SOURCE as OPSGENIE
 from incident_commander.onboarding.importing.sources.pagerduty import SOURCE as PAGERDUTY
 from incident_commander.paging.decisions.conditions import Conditions
 from incident_commander.paging.matching import RouteCriteria, label_matchers, mistakes
+from incident_commander.paging.routes.documents import routes_of
 
 from ...access.team import team_in
-from .mock_api import imported
+from .mock_api import NOW, imported
 from .mock_opsgenie import ESCALATION, opsgenie
 from .mock_pagerduty import ROUTING_KEY, paged, pagerduty
 
@@ -127,3 +129,30 @@ async def test_pagerduty_events_take_the_rules_of_their_routing_key_or_service(c
         payload = {"summary": summary, "source": "web-1", "severity": "critical", **fields}
         await post(client, "/v2/enqueue", {"routing_key": key, "event_action": "trigger", "payload": payload})
     assert await rules_taken(client, organisation) == {summary: rule for summary, (*_, rule) in events.items()}
+
+
+@pytest.mark.parametrize(
+    ("source", "mock", "path", "body"),
+    [
+        (OPSGENIE, opsgenie, "/v2/alerts", {"message": "Down", "priority": "P1"}),
+        (
+            PAGERDUTY,
+            pagerduty,
+            "/v2/enqueue",
+            {
+                "routing_key": ROUTING_KEY,
+                "event_action": "trigger",
+                "payload": {"summary": "Down", "source": "web-1", "severity": "critical"},
+            },
+        ),
+    ],
+)
+async def test_an_alert_takes_the_route_that_the_import_plans_for_its_key(client, source, mock, path, body):
+    routing = routes_of(plan_import(await imported(source, mock()), None, NOW).routes)
+    await post(client, path, body, TEAM_KEY)
+    (incident,) = (await client.get("/api/incidents")).json()["incidents"]
+    (stored,) = (await client.get(f"/api/incidents/{incident['id']}")).json()["alerts"]
+    alert = RouteCriteria.of(Alert.model_validate(stored["alert"]))
+    matchers = label_matchers(routing.routes[0].matchers, mutes=False)
+    assert matchers
+    assert all(each.matches(alert) for each in matchers)
