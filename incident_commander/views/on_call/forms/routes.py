@@ -47,8 +47,7 @@ def route_form(draft: Draft, subject: str) -> Form:
         answers.copy_to(route, severities=lambda written: listed(written.lower()), hours=lambda h: listed(h, ";"))
         answers.copy_to(route, repeat=lambda times: times == "true" or number(times))
         answers.copy_to(route, page_risks_outside=lambda hours: listed(hours, ";"))
-        usual = answers[wait.name] or str(DEFAULT_WAIT_MINUTES)
-        route["take_within_minutes"] = [number(answers[each.name] or usual) for each in (wait, *later_waits)]
+        route["take_within_minutes"] = _waits(answers, wait, later_waits)
         first_names = [answers[each.name] for each in first if answers[each.name]]
         set_steps(route, first_names, [answers[each.name] for each in later])
         if not is_last:
@@ -96,6 +95,12 @@ def _wait_fields(route: Document, later_steps: int) -> list[FormField]:
             for step in range(2, later_steps + 2)
         ),
     ]
+
+
+def _waits(answers: Answers, usual: FormField, later: list[FormField]) -> list[float]:
+    """Return the wait after each step. A step without its own wait has the usual one."""
+    minutes = answers[usual.name] or str(DEFAULT_WAIT_MINUTES)
+    return [number(answers[each.name] or minutes) for each in (usual, *later)]
 
 
 def _conditions(route: Document, position: str, positions: int) -> list[FormField]:
