@@ -95,8 +95,8 @@ async def assert_on_call(api, expected):
         ),
         pytest.param(
             "calendar",
-            shift(24, frequency="daily", until="2027-03-09T11:00:00"),
-            {"03-10 07:00": "b", "03-10 08:00": ""},
+            shift(24, frequency="daily", until="2027-03-12T11:00:00"),
+            {"03-13 07:00": "b", "03-13 08:00": ""},
             id="the last event of a calendar schedule is completed",
         ),
         pytest.param(
@@ -118,6 +118,12 @@ async def assert_on_call(api, expected):
 async def test_a_shift_puts_the_same_people_on_call(kind, rotation, expected):
     organisation = await assert_on_call(with_schedule(kind, rotation), expected)
     assert organisation.findings == ()
+
+
+async def test_the_last_event_of_a_web_rotation_is_completed_if_the_final_schedule_shows_that():
+    last = {"user_pk": "B", "shift_start": "2027-03-12T09:00:00Z", "shift_end": "2027-03-13T09:00:00Z"}
+    api = with_schedule("web", shift(24, frequency="daily", until="2027-03-12T11:00:00"), final_shifts=[last])
+    await assert_on_call(api, {"03-13 08:00": "b", "03-13 09:00": ""})
 
 
 async def test_a_monthly_rotation_is_imported_for_a_year_and_reported():

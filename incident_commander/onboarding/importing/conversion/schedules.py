@@ -162,7 +162,7 @@ class _Conversion:
                 )
                 self._report(problem, "Check on the On call page that somebody else covers those turns.")
             if any(turns):
-                joins = {"joins_previous": True} if rotation.level == previous_level else {}
+                joins: Document = {"joins_previous": True} if rotation.level == previous_level else {}
                 layers.append(layer_of(rotation, turns, self.zone.key, self.now) | joins)
                 previous_level = rotation.level
         return layers

@@ -6,6 +6,7 @@ from itertools import product
 from typing import NamedTuple
 
 from ...model import Condition
+from ..conditions import escaped, matching, one_of
 
 MAX_ALTERNATIVES = 20
 MAX_TEMPLATE_CHARACTERS = 2000
@@ -83,8 +84,7 @@ def _condition(node: ast.expr) -> Condition | None:
     match node:
         case ast.Compare(left, [ast.Eq() | ast.NotEq() as operator], [ast.Constant(str(value))]) if value:
             label = _label(left)
-            is_equal = isinstance(operator, ast.Eq)
-            return Condition(label=label, operator="=" if is_equal else "!=", value=value) if label else None
+            return one_of(label, [value], negated=isinstance(operator, ast.NotEq)) if label else None
         case ast.Compare(left, [ast.In() | ast.NotIn() as operator], [right]):
             return _membership(left, right, is_member=isinstance(operator, ast.In))
         case ast.BinOp(left, ast.BitOr(), ast.Call(ast.Name(function), [ast.Constant(str(pattern))], [])):
@@ -94,14 +94,10 @@ def _condition(node: ast.expr) -> Condition | None:
 
 def _membership(left: ast.expr, right: ast.expr, *, is_member: bool) -> Condition | None:
     if isinstance(right, ast.List | ast.Tuple):
-        texts = [_text(each) for each in right.elts]
-        label, pattern = _label(left), "|".join(map(_escaped, texts))
-    else:
-        texts = [_text(left)]
-        label, pattern = _label(right), f".*{_escaped(texts[0])}.*"
-    if not (label and texts and all(texts)):
-        return None
-    return Condition(label=label, operator="=~" if is_member else "!~", value=pattern)
+        label, texts = _label(left), [_text(each) for each in right.elts]
+        return one_of(label, texts, negated=not is_member) if label and texts and all(texts) else None
+    label, text = _label(right), _text(left)
+    return matching(label, f".*{escaped(text)}.*", negated=not is_member) if label and text else None
 
 
 def _search(label: str, function: str, pattern: str) -> Condition | None:
@@ -109,7 +105,7 @@ def _search(label: str, function: str, pattern: str) -> Condition | None:
     if not label or parts is None or function not in ("regex_match", "regex_search"):
         return None
     before = "" if parts["start"] or function == "regex_match" else ".*"
-    return Condition(label=label, operator="=~", value=f"{before}{parts['body']}{'' if parts['end'] else '.*'}")
+    return matching(label, f"{before}{parts['body']}{'' if parts['end'] else '.*'}")
 
 
 def _label(node: ast.expr) -> str:
@@ -135,7 +131,3 @@ def _path(node: ast.expr) -> list[str]:
 
 def _text(node: ast.expr) -> str:
     return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else ""
-
-
-def _escaped(text: str) -> str:
-    return re.sub(r"[.^$*+?()\[\]{}|]", r"\\\g<0>", text)

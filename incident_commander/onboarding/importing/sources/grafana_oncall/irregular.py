@@ -11,7 +11,7 @@ MAX_EVENTS = 30
 LISTED_PERIOD = timedelta(days=366)
 
 
-def single_shifts(event: Recurrence, now: datetime) -> tuple[list[model.Rotation], date | None]:
+def single_shifts(event: Recurrence) -> tuple[list[model.Rotation], date | None]:
     """Return a rotation for each coming event, and the last day that was examined, or None if no later event exists.
 
     Raises:
@@ -20,6 +20,7 @@ def single_shifts(event: Recurrence, now: datetime) -> tuple[list[model.Rotation
     if event.shift.frequency not in ("daily", "weekly", "monthly"):
         raise ValueError("only daily, weekly and monthly events can be listed")
     rotations: list[model.Rotation] = []
+    now = event.now
     past_days = (now - min(event.duration, LISTED_PERIOD) - event.moment(event.start)).days
     start = event.start + max(0, past_days - 1) * DAY
     while event.moment(start) < now + LISTED_PERIOD and len(rotations) < MAX_EVENTS:

@@ -9,6 +9,7 @@ from typing import TypeVar
 
 from ... import model
 from ...client import Client, ImportFailed, Parameters, Refused
+from ..reading import MAX_PAGES, endless, segment
 from ..source import COMPARED_PERIOD, Progress, ReportProgress
 from . import shapes
 from .escalations import escalations_of, prefers_important_rules
@@ -19,7 +20,6 @@ from .schedules import schedule_of
 TITLE = "Grafana OnCall"
 PAGE_SIZE = 100
 """The largest page that the API documents."""
-MAX_PAGES = 1000
 _SWAP_HISTORY = timedelta(days=366)
 """How far back to look for swaps that still apply. By default, the API leaves out those that have begun."""
 _STEPS = {
@@ -67,10 +67,7 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
             people=people_of(people, notification_rules, findings),
             teams=teams_of(teams, people),
             schedules=tuple(
-                schedule_of(each, shifts, swaps, known, start, findings).updated(
-                    {"final_shifts": final_shifts[each.id]}
-                )
-                for each in schedules
+                schedule_of(each, shifts, swaps, final_shifts[each.id], known, start, findings) for each in schedules
             ),
             escalations=escalations_of(chains, policies, findings),
             rules=rules_of(integrations, routes, findings),
@@ -90,15 +87,16 @@ class _Api:
     async def all(self, shape: type[ItemT], resource: str, filters: Parameters | None = None) -> list[ItemT]:
         """Read a list by page number, because its links use the server's own idea of its address."""
         items: dict[str, ItemT] = {}
+        page_shape: type[shapes.Page[ItemT]] = shapes.Page[shape]  # type: ignore[valid-type]
         self._progress(resource, 0)
         for number in range(1, MAX_PAGES + 1):
             parameters = {**(filters or {}), "page": number, "perpage": PAGE_SIZE}
-            page = await self.client.get(shapes.Page[shape], f"api/v1/{resource}/", parameters)  # type: ignore[valid-type]
+            page = await self.client.get(page_shape, f"api/v1/{resource}/", parameters)
             items |= {each.id: each for each in page.results}
             if not page.next:
                 return list(items.values())
             self._progress(resource, len(items) / max(page.count, len(items), 1))
-        raise ImportFailed(f"{TITLE} returned more than the limit of {MAX_PAGES:,} pages of {resource}")
+        raise endless(resource)
 
     async def users(self) -> list[shapes.User]:
         try:
@@ -124,7 +122,7 @@ class _Api:
         # The list has no stable order, so a shift can be missing from all of its pages.
         missing = {shift for each in schedules for shift in each.shifts} - {each.id for each in shifts}
         return shifts + [
-            await self.client.get(shapes.Shift, f"api/v1/on_call_shifts/{each}/") for each in sorted(missing)
+            await self.client.get(shapes.Shift, f"api/v1/on_call_shifts/{segment(each)}/") for each in sorted(missing)
         ]
 
     async def final_shifts(
@@ -135,7 +133,7 @@ class _Api:
         for schedule in schedules:
             self._progress("final_shifts", len(found) / len(schedules))
             try:
-                path = f"api/v1/schedules/{schedule.id}/final_shifts/"
+                path = f"api/v1/schedules/{segment(schedule.id)}/final_shifts/"
                 page = await self.client.get(shapes.Page[shapes.FinalShift], path, period)  # always a single page
             except Refused:  # the comparison reports it
                 found[schedule.id] = None

@@ -26,7 +26,8 @@ class Recurrence:
     """A shift, with the values that depend on its type and on its schedule.
 
     Attributes:
-        is_web: Whether it was made in the browser. Then `rotation_start` and `until` also cut events short.
+        is_web: Whether it was made in the browser. Then `rotation_start` and `until` can cut events short.
+        upcoming: The schedule's final shifts, which begin no earlier than `now`.
         delay: How long after the shift's own events this part of them begins.
     """
 
@@ -36,10 +37,14 @@ class Recurrence:
     groups: Groups
     start: datetime
     duration: timedelta
+    now: datetime
+    upcoming: Sequence[model.Shift]
     delay: timedelta = timedelta()
 
     @classmethod
-    def of(cls, shift: shapes.Shift, schedule: shapes.Schedule) -> "Recurrence":
+    def of(
+        cls, shift: shapes.Shift, schedule: shapes.Schedule, now: datetime, upcoming: Sequence[model.Shift]
+    ) -> "Recurrence":
         """Raises ValueError or ZoneInfoNotFoundError if the shift cannot be used."""
         if shift.duration <= 0 or (shift.interval or 1) > MAX_INTERVAL:
             raise ValueError("the duration or the interval is out of range")
@@ -48,7 +53,7 @@ class Recurrence:
         zone = ZoneInfo(shift.time_zone or (None if is_web else schedule.time_zone) or "UTC")
         first = shift.start_rotation_from_user_index or 0
         groups = (*shift.rolling_users[first:], *shift.rolling_users[:first]) or (shift.users,)
-        return cls(shift, zone, is_web, groups, shift.start, timedelta(seconds=shift.duration))
+        return cls(shift, zone, is_web, groups, shift.start, timedelta(seconds=shift.duration), now, upcoming)
 
     @property
     def interval(self) -> int:
@@ -75,10 +80,11 @@ class Recurrence:
         """The time after which no event begins. Unlike the other times, it is in UTC."""
         return self.shift.until and self.shift.until.replace(tzinfo=UTC)
 
-    def has_ended(self, now: datetime) -> bool:
+    @property
+    def has_ended(self) -> bool:
         if self.shift.frequency is None:
-            return self.moment(self.start + self.duration) <= now
-        return self.until is not None and self.until + (timedelta() if self.is_web else self.duration) <= now
+            return self.moment(self.start + self.duration) <= self.now
+        return self.until is not None and self.until + self.duration <= self.now
 
     def moment(self, local: datetime) -> datetime:
         return local.replace(tzinfo=self.zone).astimezone(UTC)
@@ -127,9 +133,20 @@ def rotations_of(event: Recurrence) -> list[model.Rotation] | None:
         return _on_any_day(event)
     days = sorted({WEEKDAYS.index(each) for each in shift.by_day}, key=lambda day: (day - event.week_start) % 7)
     if event.is_rolling and event.start.weekday() not in days:
-        event = replace(event, start=event.start + (days[0] - event.start.weekday()) % 7 * DAY)
+        event = replace(event, start=_first_on(event, days))
     rotation = _weekly_on(event, days) if event.unit == WEEK else _within_a_week_on(event, days)
     return [_limited(event, rotation, min(event.period, DAY))] if rotation else None
+
+
+def _first_on(event: Recurrence, days: Sequence[int]) -> datetime:
+    """Return the first event of a rotation whose start is on none of its days. `days` is in the order of the week."""
+    rotation_start = event.shift.rotation_start or event.start
+    if event.unit == WEEK and event.start + event.duration <= rotation_start:
+        days_left = 7 - (event.start.weekday() - event.week_start) % 7
+        for start in _one_week(event.start, DAY)[:days_left]:
+            if start.weekday() in days and start + event.duration > rotation_start:
+                return start
+    return event.start + (days[0] - event.start.weekday()) % 7 * DAY
 
 
 def _on_any_day(event: Recurrence) -> list[model.Rotation]:
@@ -179,14 +196,28 @@ def _limited(event: Recurrence, rotation: model.Rotation, step: timedelta) -> mo
     """Return a rotation with the shift's start and end. `step` is the time from one possible event to the next."""
     rotation_start = event.shift.rotation_start or event.start
     if event.is_web:
-        return rotation.updated({"starts_at": event.moment(max(event.start, rotation_start)), "ends_at": event.until})
+        start = max(event.start, rotation_start)
+    else:
+        skipped = max(0, -((event.start - event.delay - rotation_start) // step)) if event.is_rolling else 0
+        start = event.start + skipped * step
+    return rotation.updated(
+        {"starts_at": event.moment(start), "ends_at": event.until and _end(event, event.until, step)}
+    )
+
+
+def _end(event: Recurrence, until: datetime, step: timedelta) -> datetime:
+    """Return `until` if it cuts the last event short, and otherwise the end of that event."""
     origin = event.start - event.delay
-    skipped = max(0, -((origin - rotation_start) // step)) if event.is_rolling else 0
-    ends_at = None
-    if event.until:
-        last = (event.until.astimezone(event.zone).replace(tzinfo=None) - origin) // step
-        ends_at = event.moment(event.start + last * step + event.duration)
-    return rotation.updated({"starts_at": event.moment(event.start + skipped * step), "ends_at": ends_at})
+    last = origin + (until.astimezone(event.zone).replace(tzinfo=None) - origin) // step * step
+    if event.is_web:
+        # The code means to cut it, but with its current calendar library it does not. The final schedule tells which.
+        end = event.moment(last + timedelta(seconds=event.shift.duration))
+        running = (each for each in event.upcoming if each.starts_at < until or each.starts_at <= event.now)
+        is_cut = not any(each.ends_at == end and each.person in group for each in running for group in event.groups)
+    else:
+        is_cut = not event.shift.by_day and last < origin + len(event.groups) * event.period  # a group's first event
+    completed = event.moment(last + event.delay + event.duration)
+    return min(until, completed) if is_cut else completed
 
 
 def _padded(event: Recurrence, units: int) -> Groups:

@@ -11,13 +11,15 @@ from .irregular import single_shifts
 from .rotations import Recurrence, rotations_of
 
 _INVALID = (ZoneInfoNotFoundError, ValueError, OSError, OverflowError)
-_ADD_A_LAYER = "Add a layer for it on the On call page."
+_ADVICE = "Check the schedule on the On call page, and add or change a layer for this shift."
+_UNEVEN = "is hourly and limited to some days. Grafana OnCall can leave gaps in those, so the turns here may differ"
 
 
 def schedule_of(
     schedule: shapes.Schedule,
     shifts: Sequence[shapes.Shift],
     swaps: Sequence[shapes.Swap],
+    final_shifts: tuple[model.Shift, ...] | None,
     people: Collection[str],
     now: datetime,
     findings: list[model.Finding],
@@ -34,12 +36,12 @@ def schedule_of(
             if shift.type == "override":
                 overrides.append(_override(shift, people))
                 continue
-            converted, problem = _rotations(Recurrence.of(shift, schedule), now)
+            converted, problem = _rotations(Recurrence.of(shift, schedule, now, final_shifts or ()))
         except _INVALID:
             converted, problem = [], "was not imported, because its times or its recurrence rule cannot be used here"
         rotations += converted
         if problem:
-            report(f"The shift {shift.title!r} {problem}.", _ADD_A_LAYER)
+            report(f"The shift {shift.title!r} {problem}.", _ADVICE)
     own_swaps = [each for each in swaps if each.schedule == schedule.id and each.swap_end > now]
     if any(each.status == "open" for each in own_swaps):
         problem = "Swap requests that nobody has taken were not imported, so the people who asked stay on call."
@@ -52,6 +54,7 @@ def schedule_of(
         overrides=(*_together(overrides, now), *_taken(own_swaps)),
         ical=schedule.ical_url_primary or "",
         ical_overrides="" if schedule.enable_web_overrides else schedule.ical_url_overrides or "",
+        final_shifts=final_shifts,
     )
 
 
@@ -64,13 +67,15 @@ def _shifts_of(schedule: shapes.Schedule, shifts: Sequence[shapes.Shift]) -> lis
     )
 
 
-def _rotations(recurrence: Recurrence, now: datetime) -> tuple[list[model.Rotation], str]:
+def _rotations(recurrence: Recurrence) -> tuple[list[model.Rotation], str]:
     """Return a shift's rotations, and the end of a sentence about what was not converted."""
-    if not any(recurrence.groups) or recurrence.has_ended(now):
+    if not any(recurrence.groups) or recurrence.has_ended:
         return [], ""
     if (rotations := rotations_of(recurrence)) is not None:
-        return rotations, ""
-    rotations, last_day = single_shifts(recurrence, now)
+        shift = recurrence.shift
+        is_uneven = shift.frequency == "hourly" and shift.by_day and len(recurrence.groups) > 1
+        return rotations, _UNEVEN if is_uneven else ""
+    rotations, last_day = single_shifts(recurrence)
     problem = f"repeats in a way that a layer cannot, such as monthly. Its turns were imported only up to {last_day}"
     return rotations, problem if last_day else ""
 
