@@ -3,6 +3,7 @@
 import pytest
 
 from incident_commander.ui.ops.commands import carry_out
+from incident_commander.views.pages.declaring import known_services, preview
 
 from ..access.team import URL, team_in
 from ..loopback.slack import SIGNING_SECRET, signed_command
@@ -13,7 +14,7 @@ pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated:Deprecati
 ROUTES = """
 people.ana = { notify = "json://127.0.0.1:9/ana", account = "Ana", names = ["U0ANA"] }
 people.dora = { notify = "json://127.0.0.1:9/dora", names = ["Dora Diaz"] }
-routes = [{ notify = "ana" }]
+routes = [{ services = ["db", "db-*"], notify = "dora" }, { notify = "ana" }]
 """
 DECLARATION = {"title": "Customers cannot pay", "service": "checkout", "severity": "critical"}
 
@@ -51,6 +52,18 @@ async def test_a_role_declares_only_for_its_services_and_no_sender_can_imitate_o
     imitation = {"title": "Down", "service": "blog", "source": "declared"}
     (outcome,) = (await team.visitor().post("/api/alerts/generic", json=imitation)).json()["outcomes"]
     assert (await detail(team, outcome["incident_id"]))["incident"]["sources"] == ["generic"]
+
+
+async def test_the_dialog_suggests_services_and_says_who_would_be_paged(team):
+    operations, incident = team.commander.operations, await team.incident("checkout")
+    await team.ana.post(f"/api/incidents/{incident}/take", json={})
+    assert await known_services(operations, None) == ["checkout", "db"]
+    assert await known_services(operations, ("checkout",)) == ["checkout"]
+    typed = {"title": "", "service": "db-1", "severity": "high"}
+    assert await preview(operations, "Ana", typed, None) == (True, "This pages dora.")
+    assert (await preview(operations, "Ana", typed, ("checkout",))).sentence.startswith("Your role does not cover db-1")
+    joining = await preview(operations, "Ana", typed | {"service": "checkout"}, None)
+    assert joining.sentence.endswith("and page nobody, because Ana has acknowledged that incident.")
 
 
 @pytest.mark.parametrize("way", ["link", "page", "api"])

@@ -37,9 +37,16 @@ def now() -> rx.Component:
     also = also_changed(rx.el.a("Show all", href="?tab=evidence", class_name="quiet-button"))
     changed = rx.cond(LiveState.clues, clues_panel(), also)
     return rx.el.div(
-        rx.el.div(_answers(), suggestions(first_screen=True), _plots(), _topology(), firing(), class_name="column"),
         rx.el.div(
+            _answers(),
             responders(),
+            suggestions(first_screen=True),
+            _plots(),
+            _topology(),
+            firing(),
+            class_name="column",
+        ),
+        rx.el.div(
             _why(),
             changed,
             latest,

@@ -24,7 +24,7 @@ async def known_services(operations: Operations, within: Within) -> list[str]:
         recent = await unit.incidents.page(limit=_RECENT_INCIDENTS, practice=False)
     names.update(name for each in recent for name in each.services)
     file = operations.notifications.routing.file
-    patterns = (name for route in (file.routes if file else ()) for name in route.services)
+    patterns = (name for route in (file.routes if file else ()) for name in route.services or ())
     names.update(name for name in patterns if "*" not in name and "?" not in name)
     return sorted(names, key=str.casefold)[:MAX_SUGGESTIONS]
 
@@ -46,7 +46,8 @@ async def preview(operations: Operations, by: str, typed: dict[str, str], within
     outlook = outlook_of_new(alert, routing, silences, now)
     if not related or not outlook.pages:
         return outlook
-    joins = f"It may instead join the open incident “{related[0].title}”"
+    joins = f"It may join the open incident “{related[0].title}”"
     if holder := related[0].taken_by:
-        return Outlook(False, f"{outlook.sentence} {joins} and page nobody, because {holder} has acknowledged that.")
+        reason = f"{holder} has acknowledged that incident"
+        return Outlook(False, f"{outlook.sentence} {joins} and page nobody, because {reason}.")
     return Outlook(True, f"{outlook.sentence} {joins}.")

@@ -105,7 +105,9 @@ def _command(operations: Operations, who: Operator, form: Form) -> _Command:
     async def acknowledge(incident: Incident) -> None:
         if incident.taken_by not in ("", by):
             raise NotPossible(f"{incident.taken_by} has already acknowledged it")
-        await assignment.acknowledge(database, routing, incident.id, Responder.person(routing, by, within))
+        share = await assignment.acknowledge(database, routing, incident.id, Responder.person(routing, by, within))
+        if share.only_answers:
+            raise NotPossible("you have joined it as a responder, which does not acknowledge it")
 
     async def unacknowledge(incident: Incident) -> None:
         if incident.taken_by not in ("", by):
