@@ -25,6 +25,9 @@ MODEL_RULE = "model-disagrees"
 PROPOSED_RULE = "proposed-by-model"
 """The rule name that is reported when the decision follows from the fact that a model proposed the plan."""
 
+TRIAL_MODE_RULE = "trial-mode"
+"""The rule name that is reported when a plan of the agents needs approval while trial mode is on."""
+
 IRREVERSIBLE = "This cannot be undone, so a person must approve."
 _BY_LEVEL: dict[TrustLevel, str] = {
     "observe": "The trust level for this action is Observe, so it is only recorded.",
@@ -95,6 +98,16 @@ def with_care_for_risks(permitted: Authorisation, incident: Incident, names_risk
     return permitted.updated({"decision": "needs_approval", "reason": reason})
 
 
+def with_trial_mode(permitted: Authorisation) -> Authorisation:
+    """Require approval for a plan that is not denied, because no action runs automatically in trial mode."""
+    if permitted.decision == "deny":
+        return permitted
+    reason = "Trial mode is on, so a person must approve each action."
+    if permitted.decision == "needs_approval":
+        reason = f"{permitted.reason} {reason}"
+    return permitted.updated({"decision": "needs_approval", "rule": TRIAL_MODE_RULE, "reason": reason})
+
+
 def remembered_since(catalogue: Catalogue, now: datetime) -> datetime:
     """Return the start of the period in which actions from other incidents count towards the rate limits."""
     longest = max(spec.cool_down_seconds for spec in catalogue.actions.values())
@@ -150,7 +163,7 @@ def missing_approval(decided: Authorisation, approval: ApprovalAnswer | None, pl
         return "Nobody has approved it."
     if approval.answer != "approved":
         return f"{approval.by} denied it." if approval.answer == "denied" else "The approval request expired."
-    if not covers(approval, plan):
+    if not covers(approval, plan) or (decided.rule == TRIAL_MODE_RULE and approval.plan != plan.digest):
         about = approval.plan or "an unknown plan"
         return f"The approval by {approval.by} is for {about}, but this plan is {plan.digest}."
     if approval.expires_at is not None and now >= approval.expires_at:

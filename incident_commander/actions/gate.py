@@ -9,7 +9,7 @@ The gate makes these checks in order, and refuses the plan at the first failure:
 5. The kill switch is off, and the round has not been used.
 6. The policy, the rate limits and the trust level permit the plan at this time.
 7. If approval is required, an authorised person has given it. It is always required if a language model disagrees with
-   the diagnosis.
+   the diagnosis, and on real systems while trial mode is on.
 
 Checks 4 to 7 run in the transaction that records the action. They run even if they passed earlier, because days may
 pass between the approval and the action.
@@ -39,6 +39,7 @@ from .authority import (
     with_care_for_proposals,
     with_care_for_risks,
     with_disagreement,
+    with_trial_mode,
     within_rates,
 )
 from .catalogue import Catalogue, OutOfBounds
@@ -269,6 +270,8 @@ class Gate:
         standing = await entry.standing(plan.action.name, incident.traits.world)
         permitted = authorised(permitted, plan, incident, standing, self._catalogue)
         permitted = with_care_for_risks(permitted, incident, by_policy.names_risks)
+        if incident.traits.world == "live" and await entry.in_trial_mode(now):
+            permitted = with_trial_mode(permitted)
         return with_disagreement(permitted, await entry.model_opinion(incident))
 
     async def _run(self, executor: Executor, action: Action, idempotency_key: str) -> Receipt:

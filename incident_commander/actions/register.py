@@ -19,6 +19,7 @@ from ..domain.policy import PastAction
 from ..domain.traits import World
 from ..store import Database, Unit
 from ..store.model_opinions import model_opinions
+from ..store.trial_mode import active_trial_mode
 from .kill_switch import kill_switch
 from .ladder import Ladder
 from .trust import TrustState
@@ -29,6 +30,10 @@ class Entry(Protocol):
 
     async def kill_switch(self) -> KillSwitch:
         """Return the state of the kill switch."""
+        ...
+
+    async def in_trial_mode(self, now: datetime) -> bool:
+        """Return whether trial mode is on."""
         ...
 
     async def claim(self, incident_id: IncidentId, round: int, plan: Digest) -> Digest:
@@ -119,6 +124,9 @@ class _StoredEntry:
 
     async def kill_switch(self) -> KillSwitch:
         return await kill_switch(self._unit)
+
+    async def in_trial_mode(self, now: datetime) -> bool:
+        return await active_trial_mode(self._unit, now) is not None
 
     async def claim(self, incident_id: IncidentId, round: int, plan: Digest) -> Digest:
         name = f"round/{incident_id}/{round}"

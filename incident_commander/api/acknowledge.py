@@ -25,10 +25,11 @@ from ..response.assignment import take
 from ..response.manual import NotPossible
 from ..response.people.permission import Permission
 from ..store import UnknownIncident
+from ..store.trial_mode import active_trial_mode
 from ..views.card.approval import KILL_SWITCH_IS_ON, approval_refusal
 from ..views.card.choices import Choice, incident_link, offer_for
 from ..views.card.content import summary_of
-from ..views.card.html import approval_page, card_page, card_policy, refusal_page
+from ..views.card.html import approval_page, card_page, card_policy, refusal_page, with_trial_mode
 from ..views.operator import ApprovalRow, approval_rows
 from .incidents import IncidentKey
 from .services import ApiServices
@@ -81,6 +82,11 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         with suppress(NotPossible):  # it has ended, which the card says
             await take(database, incident_id, person, person, reason, seen=seen, share=share)
 
+    async def respond(page: str, status: int = 200) -> HTMLResponse:
+        async with database.read(urgent=True) as unit:
+            page = with_trial_mode(page, await active_trial_mode(unit, database.now()))
+        return HTMLResponse(page, status, {"Content-Security-Policy": card_policy()})
+
     async def answer(
         request: Request,
         incident_id: IncidentId,
@@ -96,12 +102,14 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
             person = notifications.links.person(incident_id, token, people, database.now())
             if confirms:
                 await acknowledge(incident_id, person, seen, all_teams)
-            return _response(await card(request, incident_id, person, confirmed=confirms, review=review))
+            return await respond(await card(request, incident_id, person, confirmed=confirms, review=review))
         except BadLink as error:
             onward = Choice("Open incident", page_of(notifications.page, incident_id))
-            return _response(refusal_page("This link cannot be used", str(error), onward), 403)
+            return await respond(refusal_page("This link cannot be used", str(error), onward), 403)
         except UnknownIncident:
-            return _response(refusal_page("This incident no longer exists", "There is nothing to acknowledge."), 404)
+            return await respond(
+                refusal_page("This incident no longer exists", "There is nothing to acknowledge."), 404
+            )
 
     @router.get(ROUTE, summary="Show the incident of an acknowledgement link; changes nothing")
     async def show(
@@ -163,7 +171,3 @@ def _may_quote_model(notifications: Notifications, reader: Operator, person: str
     is_reader_limited = bool(reader.name) and not reader.rights.has("read")
     is_limited = is_reader_limited or notifications.routing.directory.is_limited(person)
     return notifications.message_text.may_quote_model and not is_limited
-
-
-def _response(page: str, status: int = 200) -> HTMLResponse:
-    return HTMLResponse(page, status, {"Content-Security-Policy": card_policy()})

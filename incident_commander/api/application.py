@@ -6,6 +6,7 @@ from fastapi_offline import FastAPIOffline
 from ..access.identity import Identity
 from ..domain.settings import Settings
 from ..onboarding.routes_editor import RoutesEditor
+from ..paging.trial_mode.switch import TrialModeSwitch
 from ..response.people.permission import Permission
 from ..views.reports.status.file import load_status_file
 from .acknowledge import acknowledge_router
@@ -49,6 +50,7 @@ from .risks import risks_router
 from .services import ApiServices
 from .slack import slack_router
 from .sns import sns_router
+from .trial_mode import trial_mode_router
 from .usage import usage_router
 from .wrong_paths import NearMisses
 
@@ -114,6 +116,7 @@ def build_api(services: ApiServices) -> FastAPI:
         app.include_router(router)
     if services.notifications is not None:
         app.include_router(notify_router(services.notifications))
+        app.include_router(trial_mode_router(TrialModeSwitch(services.database, services.notifications)))
         app.include_router(acknowledge_router(services, services.notifications, permission))
     if services.manual is not None:
         app.include_router(manual_router(services, services.manual))

@@ -16,6 +16,7 @@ from ..operating.leadership import REPORT_SECONDS
 from ..paging.heartbeat import Heartbeat
 from ..paging.on_call import notices
 from ..paging.on_call.overrides import LOAD_SECONDS
+from ..paging.trial_mode import switch
 from ..process import installation_id
 from ..response import expiry
 from ..risks import notices as risk_notices
@@ -106,6 +107,7 @@ async def _leading(commander: Commander, investigations: Job) -> AsyncIterator[N
         every(PRICES_SECONDS, commander.assessor.read_prices),
         commander.notifications.run,
         every(notices.LOOK_SECONDS, commander.operations.absences.look),
+        every(switch.LOOK_SECONDS, commander.operations.trial_mode.send_notices),
         every(notices.LOOK_SECONDS, partial(notices.send_notices, commander.database, commander.notifications)),
         every(
             notices.LOOK_SECONDS,

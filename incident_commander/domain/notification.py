@@ -150,6 +150,7 @@ class Notification(Value):
         taken: The channels that have accepted the message since its last entry on the timeline.
         recorded: How often the message has been recorded on the timeline.
         round: For a page, the number of completed passes through the escalation chain.
+        despite_trial_mode: Whether the message is also sent in trial mode, because no real alert or risk caused it.
     """
 
     incident_id: IncidentId
@@ -168,3 +169,4 @@ class Notification(Value):
     taken: tuple[str, ...] = ()
     recorded: int = 0
     round: int = 0
+    despite_trial_mode: bool = Field(default=False, exclude_if=lambda despite: not despite)

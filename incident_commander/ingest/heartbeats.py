@@ -6,6 +6,7 @@ alerts might also be failing to arrive.
 """
 
 import re
+from collections.abc import Mapping
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import cache, lru_cache
@@ -78,7 +79,12 @@ def meant_for_alerting(alert: Alert) -> Literal["heartbeat", "silent"] | None:
 
 def is_trial(alert: Alert) -> bool:
     """Return whether this is a test alert. A test alert notifies people and then ends automatically."""
-    return any(trial.items() <= alert.labels.items() for trial in heartbeat_reading().trials)
+    return has_test_labels(alert.labels)
+
+
+def has_test_labels(labels: Mapping[str, str]) -> bool:
+    """Return whether these are the labels of a test alert."""
+    return any(trial.items() <= labels.items() for trial in heartbeat_reading().trials)
 
 
 async def take_heartbeat(unit: Unit, alert: Alert, now: datetime) -> Alert | None:

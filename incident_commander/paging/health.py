@@ -7,6 +7,7 @@ from ..domain.health import ON_CALL_PATH, SETUP_PATH, HealthRow
 from ..domain.notification import Notification
 from ..domain.texts import wording as text
 from ..domain.texts.messages import as_sentence
+from ..domain.trial_mode import TrialMode
 from .reachability import has_fallback, lost_routes
 from .routes.routing import RouteCriteria, Routing
 from .routes.unconnected import unconnected_warning
@@ -48,6 +49,14 @@ def notification_rows(
     if routing.file is not None and routing.file.warnings:
         rows.append(HealthRow(name="route patterns", state="degraded", detail=" ".join(routing.file.warnings)))
     return (*rows, *_unconnected(routing))
+
+
+def trial_mode_rows(trial: TrialMode | None) -> tuple[HealthRow, ...]:
+    """Return a row that says that paging is off, or no row if trial mode is off."""
+    if trial is None:
+        return ()
+    detail = f"{trial.headline} Real alerts page nobody, and no action runs automatically."
+    return (HealthRow(name="trial mode", state="degraded", detail=detail, link=ON_CALL_PATH),)
 
 
 def delivery_problem(

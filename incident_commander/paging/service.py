@@ -11,10 +11,11 @@ from ..domain.alert import URGENT, Severity
 from ..domain.health import HealthRow
 from ..domain.message_text import MessageText
 from ..store import Database, Unit
+from ..store.trial_mode import active_trial_mode
 from .decisions.watcher import PAUSE_SECONDS, Watcher
 from .delivery.courier import TOGETHER, Courier
 from .delivery.publishing import of_installation, publish
-from .health import delivery_problem, notification_rows, oldest_page_at
+from .health import delivery_problem, notification_rows, oldest_page_at, trial_mode_rows
 from .links import Links
 from .on_call.roster import REFRESH_SECONDS
 from .routes.reloading import Reloader, difference_from_leader
@@ -123,7 +124,9 @@ class Notifications:
         """
         async with self._database.read(urgent=True) as unit:
             waiting = await unit.outbox.waiting()
+            trial = await active_trial_mode(unit, self._database.now())
         rows = notification_rows(self.routing, waiting, self.watcher.urgent_since, self._stalled())
+        rows += trial_mode_rows(trial)
         if self.routes_problem and not self.has_routes_file:
             detail = self.routes_problem
         elif self.routes_problem:
@@ -208,13 +211,18 @@ class Notifications:
         return await self._inform(unit, first_channels(recipients), subject, body, "medium", link)
 
     async def tell_route(self, unit: Unit, route: Route, subject: str, body: str, *, pages: bool = False) -> bool:
-        """Queue a message for a route's first step, in the caller's transaction. Return False if it has no channel."""
+        """Queue a message about a risk for a route's first step, in the caller's transaction.
+
+        Return False if the step has no channel, or if trial mode is on.
+        """
         now, routing = self._database.now(), self.routing
         first = routing.chain(route, now, "high" if pages else "low").steps[0]
         names = tuple(dict.fromkeys((*first_channels(first), *routing.always)))
-        if not (pages and names):
-            return await self._inform(unit, names, subject, body, "low")
-        await unit.outbox.add(of_installation(subject, body, "high", names, now))
+        channels = [name for name in names if pages or not routing.channels[name].keeps_incidents]
+        if not channels or await active_trial_mode(unit, now):
+            return False
+        message = of_installation(subject, body, "high" if pages else "low", channels, now)
+        await unit.outbox.add(message.updated({"despite_trial_mode": False}))
         return True
 
     async def _inform(

@@ -133,6 +133,9 @@ class _Register:
     async def kill_switch(self) -> KillSwitch:
         return KillSwitch(on=False, by="", reason="", at=None)
 
+    async def in_trial_mode(self, now: datetime) -> bool:
+        return False
+
     async def claim(self, incident_id: IncidentId, round: int, plan: Digest) -> Digest:
         return plan
 

@@ -11,6 +11,7 @@ from ..paging.decisions.due_pages import page
 from ..paging.decisions.histories import Histories
 from ..paging.routes.routing import Routing
 from ..store import Database, StoredAlert, Unit
+from ..store.trial_mode import active_trial_mode
 
 LOOK_SECONDS = 2.0
 
@@ -97,7 +98,8 @@ class Expiry:
         if incident.ended_at is not None:
             return None
         history = await histories.of(unit, incident_id)
-        paging = page(incident, history, known, self._routing, histories.silences(now), now)
+        silences, in_trial_mode = histories.silences(now), await active_trial_mode(unit, now) is not None
+        paging = page(incident, history, known, self._routing, silences, now, in_trial_mode=in_trial_mode)
         if paging.is_unanswered or (known is not None and known.channels and not incident.taken_by):
             return now + LOOK_AGAIN_AFTER
         if not (acknowledgements := history.responsibility.acknowledgements):

@@ -4,6 +4,7 @@ import secrets
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from ..actions.authority import TRIAL_MODE_RULE
 from ..actions.catalogue import Catalogue
 from ..actions.gate import Gate
 from ..domain.base import IncidentId, JsonObject
@@ -83,6 +84,7 @@ class FixAhead:
             if (
                 decided.names_risks
                 and decided.decision != "deny"
+                and decided.rule != TRIAL_MODE_RULE
                 and stored
                 and not (stored.fix or stored.dismissed_by)
             ):

@@ -22,6 +22,7 @@ from ..paging.silences import active_silences
 from ..response.fix_ahead import POLICY
 from ..store import Database
 from ..store.risks import open_risk, open_risks, put_risk
+from ..store.trial_mode import active_trial_mode
 from .routes import RiskRoutes
 
 DAYTIME = range(9, 17)
@@ -43,6 +44,8 @@ async def send_notices(database: Database, notifications: Notifications, routes:
     """
     now, routing, routes = database.now(), notifications.routing, routes or RiskRoutes()
     async with database.read() as unit:
+        if await active_trial_mode(unit, now):
+            return
         risks, sent = await open_risks(unit.values), await unit.values.get(_SENT) or {}
         silences = await active_silences(unit, now) if risks else ()
     routes.begin_round(routing, now)

@@ -23,6 +23,7 @@ from ..paging.on_call.absences.service import Absences
 from ..paging.on_call.overrides import Overrides
 from ..paging.personal.service import PersonalChannels
 from ..paging.service import Notifications
+from ..paging.trial_mode.switch import TrialModeSwitch
 from ..practice.demo import Demos
 from ..practice.scoring import compare_run
 from ..reasoning.services import ServiceState
@@ -102,6 +103,11 @@ class Operations:
     def scenario_names(self) -> Sequence[str]:
         """Return the practice scenarios that can be started."""
         return tuple(scenario.name for scenario in self.company.scenarios())
+
+    @property
+    def trial_mode(self) -> TrialModeSwitch:
+        """The switch that starts and ends trial mode."""
+        return TrialModeSwitch(self.database, self.notifications)
 
     async def start_scenario(
         self,

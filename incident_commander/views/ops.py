@@ -61,6 +61,7 @@ from .reports.figure import Figure
 from .results import BudgetRow, ExecutiveView, PeriodView, TrendRow
 from .timeline import TimelineRow
 from .trend_plots import BarPlot
+from .trial_mode import TrialModeView, WithheldRow
 
 
 class AboutView(Value):
@@ -163,6 +164,7 @@ class OpsView(Value):
     needs_you: int = 0
     news: News = News()
     kill_switch: KillSwitchView = KillSwitchView()
+    trial_mode: TrialModeView = TrialModeView()
     tab: str = ""
 
     demo: DemoView = DemoView()
@@ -211,6 +213,7 @@ class OpsView(Value):
     about: AboutView = AboutView()
     responders: RespondersView = RespondersView()
     approvals: tuple[ApprovalRow, ...] = ()
+    withheld: tuple[WithheldRow, ...] = ()
     answers: AnswersView = AnswersView()
     precedence: Precedence = Precedence()
     clues: tuple[ClueRow, ...] = ()

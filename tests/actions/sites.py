@@ -228,6 +228,9 @@ class _MemoryEntry:
     async def kill_switch(self) -> KillSwitch:
         return self._pages.switch
 
+    async def in_trial_mode(self, now: datetime) -> bool:
+        return False
+
     async def claim(self, incident_id: IncidentId, round: int, plan: Digest) -> Digest:
         return self._pages.rounds.setdefault((incident_id, round), plan)
 

@@ -9,14 +9,17 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from incident_commander.actions.gate import Unauthorised
 from incident_commander.actions.kill_switch import kill_switch, throw_kill_switch
 from incident_commander.actions.register import StoredRegister
 from incident_commander.domain.event import INSTALLATION
+from incident_commander.domain.plan import ApprovalAnswer
 from incident_commander.domain.ports import ActionFailed
 
 from ..consensus.ballot_box import NOW
 from ..running import REPOSITORY
 from ..store.databases import Home, opened
+from ..trial_mode import set_trial_mode
 from .sites import incident, plan_to
 from .worker import attempt, decided, ladder, place, stored_gate
 
@@ -155,3 +158,34 @@ async def test_a_switch_that_cannot_be_read_is_on(home: Home) -> None:
         async with database.write() as unit:
             await throw_kill_switch(unit, False, "ana", "mended", NOW)
         assert await attempt(database, site, "inc-1", "scale_out") == "done"
+
+
+async def test_trial_mode_holds_real_actions_until_it_ends_but_not_rollbacks_or_practice(home: Home) -> None:
+    site, plan, real = place(), plan_to("scale_out"), incident("inc-2")
+    async with opened(home) as database:
+        gate, first = stored_gate(database), incident("inc-1")
+        earlier = await decided(database, first, plan_to("raise_pool"))
+        await gate.execute(plan_to("raise_pool"), earlier, first, site, "k1")
+        await set_trial_mode(database, NOW)
+        await gate.undo(plan_to("raise_pool"), earlier, first, site, "k1/undo")
+        assert (await gate.decide(incident("inc-3", practice=True), plan, site)).decision == "allow"
+
+        site.clock.at = NOW + timedelta(minutes=61)
+        assert (await gate.decide(real, plan, site)).decision == "needs_approval"
+        site.clock.at = NOW + timedelta(days=1)
+        assert (await gate.decide(real, plan, site)).decision == "allow"
+
+
+async def test_in_trial_mode_only_an_approval_of_the_plan_itself_runs_it(home: Home) -> None:
+    site, plan, real = place(), plan_to("scale_out"), incident("inc-1")
+    given = ApprovalAnswer(answer="approved", by="ana", reason="", answered_at=NOW, plan=plan.digest)
+    of_class = given.updated({"plan": plan_to("raise_pool").digest, "scope": "class", "action": "scale_out"})
+    async with opened(home) as database:
+        gate, certificate = stored_gate(database), await decided(database, real, plan)
+        await set_trial_mode(database, NOW)
+        for approval in (None, of_class, given.updated({"answer": "expired"})):
+            with pytest.raises(Unauthorised, match="Trial mode is on"):
+                await gate.execute(plan, certificate, real, site, "k", approval=approval)
+        assert site.executor.done == []
+        await gate.execute(plan, certificate, real, site, "k", approval=given)
+    assert site.executor.done == [plan.action]

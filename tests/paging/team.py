@@ -9,7 +9,7 @@ from pathlib import Path
 from unittest.mock import AsyncMock, patch
 
 from incident_commander.access.rights import Rights
-from incident_commander.domain.alert import Alert
+from incident_commander.domain.alert import DECLARED_BY, DECLARED_SOURCE, Alert
 from incident_commander.domain.base import Fingerprint
 from incident_commander.domain.message_text import MessageText
 from incident_commander.ingest import Intake, merge, split
@@ -111,7 +111,7 @@ class Team:
             severity=severity,
             status="firing",
             labels={"alertname": key, "service": service, **stated, **labels},
-            annotations={},
+            annotations={DECLARED_BY: "cy"} if source == DECLARED_SOURCE else {},
             ends_at=None,
             source=source,
             starts_at=before.starts_at if before and before.status == "firing" else self.now,

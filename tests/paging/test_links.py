@@ -212,3 +212,21 @@ async def test_the_card_leaves_out_the_summary_of_a_conclusion_that_is_not_the_a
     await conclude(shop.database, (await shop.incident("Errors")).id, "nothing_wrong", at=shop.now, **WORDS)
     shown = (await shop.client.get(link_of(shop, "ana"))).text
     assert (TITLE in shown, WORDS["summary"] in shown) == (True, False)
+
+
+async def test_an_admin_controls_trial_mode_through_the_api_and_the_card_shows_it(shop):
+    await shop.fire("Errors")
+    link = link_of(shop, "ana")
+    assert (await shop.client.put("/api/trial-mode", json={"days": 5})).status_code == 401
+    ends = ("2079-12-31T00:00:00Z", "2080-02-01T00:00:00Z", "2080-01-05T00:00:00", "9999-12-31T23:59:59-12:00")
+    for body in ({}, {"days": 31}, {"days": "5"}, *({"ends_at": each} for each in ends)):
+        assert (await shop.client.put("/api/trial-mode", json=body, headers=ACTING)).status_code == 422, body
+    started = await shop.client.put("/api/trial-mode", json={"days": 5, "reason": "moving"}, headers=ACTING)
+    assert (started.json()["ends_at"], started.json()["by"]) == ("2080-01-06T12:00:00Z", "Ada Lovelace")
+    moved = await shop.client.put("/api/trial-mode", json={"ends_at": "2080-01-09T13:00:00+01:00"}, headers=ACTING)
+    assert (await shop.client.get("/api/trial-mode")).json() == moved.json()
+    card = re.sub("<[^>]*>", "", (await shop.client.get(link)).text)
+    assert "Trial mode is on: paging is off until 09 Jan 12:00" in card
+    assert "Escalates" not in card
+    assert (await shop.client.delete("/api/trial-mode", headers=ACTING)).json()["on"] is False
+    assert "Trial mode" not in (await shop.client.get(link)).text

@@ -41,6 +41,7 @@ from incident_commander.views.pages.risks import Risks
 
 from ..consensus.ballot_box import NOW
 from ..store.databases import opened
+from ..trial_mode import set_trial_mode
 from .scripted import CATALOGUE, DENIED, ORDERS, Gauges, Hands, ScriptedIncident, StillClock
 
 ACTIONS = ("restart", "grow_storage", "scale_out")
@@ -237,6 +238,15 @@ async def test_only_a_rule_that_names_risks_starts_and_allows_a_fix_by_itself(at
     ordinary = record.incident.updated({"risk": None})
     at.policy = FilePolicy(name="team", rules=(FOR_RISKS,))
     assert (await at._stages().gate.decide(ordinary, record.chosen, await at.environment(None))).decision == "deny"
+
+
+async def test_the_policy_starts_no_fix_in_trial_mode(at):
+    await at._stages().trust.put("scale_out", "live", "auto", "Ada", "it has always worked")
+    risk, at.policy = await at.found(DEFECT), FilePolicy(name="team", rules=(ALLOW, FOR_RISKS))
+    await set_trial_mode(at.fixes.database, NOW)
+    assert await at.fixes.start_allowed([risk]) == []
+    await set_trial_mode(at.fixes.database, NOW, on=False)
+    assert len(await at.fixes.start_allowed([risk])) == 1
 
 
 async def test_denials_freezes_and_the_kill_switch_apply(at):

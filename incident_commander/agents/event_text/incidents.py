@@ -11,6 +11,7 @@ from ...domain.reason_codes import coded_reason
 from ...domain.responders import RESPONDER_EVENTS, ResponderRequest
 from ...domain.texts import wording as text
 from ...domain.texts.stored_reasons import current_wording, reason_of
+from ...domain.trial_mode import WithheldPage
 from .base import EventText, Tone, capitalised, text_field
 
 _STATUSES: dict[str, tuple[str, Tone]] = {
@@ -99,6 +100,9 @@ def about_incident(event: Event) -> EventText | None:
             return _alert(payload, *_ALERT_CHANGES[kind])
         case "update.published":
             return _update(Update.model_validate(payload))
+        case "page.withheld":
+            page = WithheldPage.model_validate(payload)
+            return EventText(f"Would have paged {page.who}", f"{page.stage}. Trial mode was on, so nothing was sent.")
         case "impact.compared":
             return _costs_compared(payload)
     return None

@@ -1,11 +1,12 @@
 """Describes the events that concern the whole installation."""
 
 from ...domain.absence import Absence
-from ...domain.event import Event
+from ...domain.event import Event, EventKind
 from ...domain.manual import Silence
 from ...domain.override import Override
 from ...domain.texts import wording as text
 from ...domain.texts.stored_reasons import reason_of
+from ...domain.trial_mode import TrialMode
 from .base import EventText, capitalised, text_field
 
 
@@ -24,6 +25,8 @@ def about_installation(event: Event) -> EventText | None:
             return EventText(f"{by} switched {'on' if payload.get('on') else 'off'} the scan of {payload['source']}")
         case "kill_switch.thrown":
             return EventText(f"{by} {'stopped' if payload.get('on') else 'resumed'} all actions", reason, "warn")
+        case "trial_mode.started" | "trial_mode.changed" | "trial_mode.ended":
+            return _trial_mode(event.kind, TrialMode.model_validate(payload))
         case "trust.changed":
             return _trust_changed(event, reason)
         case "fault.injected" if fault := text_field(payload, "fault"):
@@ -49,6 +52,13 @@ def about_installation(event: Event) -> EventText | None:
             verb = "undid a change to" if payload.get("is_undo") else "changed"
             return EventText(f"{event.actor} {verb} the on-call setup", text_field(payload, "changes"))
     return None
+
+
+def _trial_mode(kind: EventKind, trial: TrialMode) -> EventText:
+    if kind == "trial_mode.ended":
+        return EventText(f"{trial.by} ended trial mode" if trial.by else "Trial mode ended", "Paging resumed.", "mark")
+    change = "started" if kind == "trial_mode.started" else "changed the end of"
+    return EventText(f"{trial.by} {change} trial mode", f"Paging is off until {trial.end_text}.", "warn")
 
 
 def _trust_changed(event: Event, reason: str) -> EventText:

@@ -15,6 +15,7 @@ from ...domain.notification import Notification
 from ...domain.settings import Settings
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
+from ...domain.trial_mode import TrialMode
 from ...onboarding.saved import NOTHING_SAVED, Saved
 from ...operating.leadership import SILENT, leader_status
 from ...operating.saved_settings import existing_database
@@ -22,7 +23,7 @@ from ...paging.channels import BadChannel
 from ...paging.channels.channel import Channel
 from ...paging.channels.message import Message
 from ...paging.channels.probes import Probed
-from ...paging.health import NAME, notification_rows
+from ...paging.health import NAME, notification_rows, trial_mode_rows
 from ...paging.on_call.overrides import load_overrides
 from ...paging.personal.service import PersonalChannels
 from ...paging.routes.reloading import difference_from_leader, returned_routes_warning
@@ -31,6 +32,7 @@ from ...paging.routes.routing import Routing
 from ...paging.routes.routing_file import RoutingError
 from ...paging.silences import silences
 from ...store import Database
+from ...store.trial_mode import active_trial_mode
 
 _MOST_NAMED = 3
 _RECENT_ALERTS = 2000
@@ -57,6 +59,7 @@ def notifications(
 
     stored = asyncio.run(stored_state(settings, routing))
     first, *others = notification_rows(routing, stored.waiting)
+    others += trial_mode_rows(stored.trial_mode)
     if stored.routes_difference:
         others.append(HealthRow(name="routes", state="degraded", detail=stored.routes_difference))
     if renamed := renamed_services(routing, stored.alerts, utc_now()):
@@ -110,12 +113,13 @@ async def _tested(known: HealthRow, channels: Mapping[str, Channel], *, deliver:
 
 
 class Stored(NamedTuple):
-    """The outbox, the active and scheduled silences, how the routes differ from the leader's, and recent alerts."""
+    """The outbox, the silences, how the routes differ from the leader's, recent alerts, and trial mode if it is on."""
 
     waiting: Mapping[int, Notification] = {}
     silences: Sequence[Silence] = ()
     routes_difference: str = ""
     alerts: Sequence[Alert] = ()
+    trial_mode: TrialMode | None = None
 
 
 async def has_leader(database: Database) -> bool:
@@ -143,6 +147,7 @@ async def stored_state(settings: Settings, routing: Routing) -> Stored:
                 difference = await returned_routes_warning(database)
             async with database.read() as unit:
                 alerts = [each.alert for each in await unit.alerts.recent(_RECENT_ALERTS)]
-                return Stored(await unit.outbox.waiting(), await silences(unit, database.now()), difference, alerts)
+                waiting, trial = await unit.outbox.waiting(), await active_trial_mode(unit, database.now())
+                return Stored(waiting, await silences(unit, database.now()), difference, alerts, trial)
         except SQLAlchemyError:  # an older schema, which the next start migrates
             return Stored()

@@ -63,6 +63,11 @@ class Envelope:
     quotes_model: bool = False
     request: ResponderRequest | None = None
 
+    @property
+    def is_requested(self) -> bool:
+        """Whether a person asked for this message, so that it is still sent if trial mode starts while it waits."""
+        return self.change in ("handed_over", "assigned") or bool(self.condition and self.condition.is_requested)
+
 
 def envelopes(
     paging: PagingPlan,
@@ -217,6 +222,7 @@ async def written(
             link=link,
             created_at=now,
             round=each.round,
+            despite_trial_mode=each.is_requested,
             deliveries=tuple(
                 Delivery(channel=name, next_at=now, pages=tuple(of)) for name, of in each.channels.items()
             ),

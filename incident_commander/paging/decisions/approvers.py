@@ -21,7 +21,7 @@ def approvers_to_ask(
     Args:
         notified: The channels that get the request anyway. If there are none, the incident is muted.
     """
-    able = _approvers(record, routing)
+    able = _approvers(record, routing) if paging.may_ask_approvers else []
     if not notified or any(name in notified for each in able for name in each.channels):
         return []
     chains = (routing.chain(each.route, now) for each in paging.routes.values())

@@ -75,6 +75,16 @@ def apply_responsibility(routes: Mapping[str, RouteAlerts], history: History, ro
                 routed.handover = handover
 
 
+def apply_trial_mode(routes: Mapping[str, RouteAlerts]) -> None:
+    """Remove the active alerts from each route, except for those that a person has raised or is handing over."""
+    for routed in routes.values():
+        handed_over_at = routed.handover.sequence if routed.handover else 0
+        routed.active = [each for each in routed.active if each.condition.is_requested or each.began <= handed_over_at]
+        routed.unseen = [each for each in routed.unseen if each in routed.active]
+        if not routed.unseen:
+            routed.handover = None
+
+
 def _apply_acknowledgement(routes: Mapping[str, RouteAlerts], given: Acknowledgement, routing: Routing) -> None:
     own = {
         key: [each for each in routed.episodes if _applies(given, key, each.condition, routing)]

@@ -7,11 +7,15 @@ from datetime import datetime
 from functools import lru_cache
 from typing import NamedTuple, cast
 
-from ...domain.alert import REPLACED_SERVICE, Severity
+from ...domain.alert import DECLARED_SOURCE, REPLACED_SERVICE, Severity
 from ...domain.base import JsonObject
+from ...ingest.heartbeats import has_test_labels
 from ...ingest.identity import identify
 from ...ingest.stages import places_of
 from ..matching import ENVIRONMENTS, SERVICES, Matcher, RouteCriteria
+
+SETUP_TEST = ("TestAlert", "setup-test")
+"""The name and the service of the alert that the commands on the Setup page send."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +38,7 @@ class Condition(NamedTuple):
         places: All names of the alerts' environment. Routes are matched against these names.
         silenced_until: Set if a person closed the incident while the alerts were firing.
         assumes_severity: Whether `severity` is only the default, because the alerts' own is missing or unknown.
+        is_requested: Whether a person raised the alerts, as a declared incident or a test. They page in trial mode.
     """
 
     name: str
@@ -44,6 +49,7 @@ class Condition(NamedTuple):
     silenced_until: datetime | None = None
     labels: Labels = Labels()
     assumes_severity: bool = False
+    is_requested: bool = False
 
     @property
     def original_service(self) -> str:
@@ -100,6 +106,8 @@ class Conditions:
         annotations = cast("Mapping[str, str]", alert.get("annotations") or {})
         condition = Condition(name, service, severity, environment, places, labels=Labels(labels, None, annotations))
         condition = condition._replace(assumes_severity="assumes_severity" in payload)
+        is_test = has_test_labels(labels) or (name, service) == SETUP_TEST
+        condition = condition._replace(is_requested=is_test or payload.get("source") == DECLARED_SOURCE)
         return condition._replace(labels=Labels(labels, self._matched(condition.criteria), annotations))
 
     def _matched(self, alert: RouteCriteria) -> Hashable:

@@ -17,6 +17,7 @@ from ...store.manual_changes import append
 from ...store.responders import record_unanswered
 from ..delivery.publishing import publish
 from ..routes.routing import Routing
+from ..trial_mode.rehearsal import Rehearsal
 from .acknowledging import acknowledgement
 from .addressing import Envelope, envelopes, model_envelopes, recent_record, with_approvers, with_model_text, written
 from .approvers import approvers_to_ask
@@ -35,6 +36,7 @@ class Dispatch:
         before: The notification state when the incident was read.
         known: The notification state after the notifications are queued.
         title: The title that matches the incident's firing alerts.
+        rehearsal: In trial mode, what would have been sent about real alerts.
     """
 
     incident: Incident
@@ -44,6 +46,7 @@ class Dispatch:
     title: str
     look_again_at: datetime | None
     notifications: list[Notification] = field(default_factory=list)
+    rehearsal: Rehearsal | None = None
 
     @property
     def changes_something(self) -> bool:
@@ -53,6 +56,7 @@ class Dispatch:
             self.incident.title,
             self.incident.taken_by,
         )
+        changed |= self.rehearsal is not None and self.rehearsal.progress is not None
         has_news = bool(self.notifications or self.paging.unanswered_requests)
         return changed or has_news or self.paging.reopens or self.paging.ends_snooze
 
@@ -68,20 +72,23 @@ async def prepare(
     now: datetime,
     *,
     may_quote_model: bool = False,
+    in_trial_mode: bool = False,
 ) -> Dispatch:
     """Decide whom to notify about an incident and write the messages, without storing anything.
 
     Args:
         ops: The URL of /ops.
         may_quote_model: Whether messages may contain a model's own title and summary.
+        in_trial_mode: Whether to leave out everything that real alerts would cause.
     """
-    paging = page(incident, history, before, routing, silences, now)
+    paging = page(incident, history, before, routing, silences, now, in_trial_mode=in_trial_mode)
     update = UpdateDecision(None, before)
     if not paging.is_quiet:
         told = (routing.channels.get(name) for name in (before.channels if before else ()))
         in_pager = any(channel is not None and channel.keeps_incidents for channel in told)
         at_once = any(each.change != "responder" for each in paging.due) or paging.uses_fallback
-        update = decide(before, incident, history, paging.active, now, at_once=at_once, in_pager=in_pager)
+        known = _aware(before, incident, paging)
+        update = decide(known, incident, history, paging.active, now, at_once=at_once, in_pager=in_pager)
     if (assignment := _unannounced(history, before)) is not None:
         # The new holder is notified even if nobody else is, for example because the severity is low.
         state = update.known or current_state(None, incident, history, paging.active)
@@ -121,6 +128,11 @@ def _with_responders(
     return replace(update, known=update.known.updated({"phase": current.phase}) if update.known else current)
 
 
+def _aware(known: NotifiedState | None, incident: Incident, paging: PagingPlan) -> NotifiedState | None:
+    """Return what counts as known. In trial mode, the services that real alerts add to an incident are no news."""
+    return known.updated({"services": incident.services}) if known and paging.in_trial_mode else known
+
+
 def _with_conclusion(
     update: UpdateDecision,
     incident: Incident,
@@ -157,7 +169,7 @@ async def apply(unit: Unit, dispatches: Sequence[Dispatch], now: datetime) -> li
         if incident is None or known != each.before or _editable(incident) != _editable(each.incident):
             outdated.append(each.incident.id)
             continue
-        await _change_incident(unit, incident, each)
+        await _change_incident(unit, incident, each, now)
         if each.known is not None and each.known != known:
             await unit.outbox.remember(incident.id, each.known)
         for notification in each.notifications:
@@ -205,7 +217,9 @@ def _editable(incident: Incident) -> tuple[object, ...]:
     return incident.title, incident.taken_by, incident.snoozed_until, incident.ended_at, incident.silenced_until
 
 
-async def _change_incident(unit: Unit, incident: Incident, dispatch: Dispatch) -> None:
+async def _change_incident(unit: Unit, incident: Incident, dispatch: Dispatch, now: datetime) -> None:
+    if dispatch.rehearsal is not None:
+        await dispatch.rehearsal.store(unit, incident.id, now)
     paging, changed = dispatch.paging, incident.updated({"title": dispatch.title, "taken_by": dispatch.paging.holder})
     if changed.title != incident.title:
         await append(

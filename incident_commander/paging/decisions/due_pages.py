@@ -13,6 +13,7 @@ from .attention import (
     RouteAlerts,
     apply_responsibility,
     apply_snooze,
+    apply_trial_mode,
     holder_of,
     is_silenced,
     rank,
@@ -38,6 +39,7 @@ class DuePage:
     Attributes:
         condition: The most severe alert of its route.
         round: The number of times that the escalation chain has already been completed.
+        step_in_round: The index of the page's step in the chain.
     """
 
     page: EscalationStep
@@ -45,6 +47,7 @@ class DuePage:
     change: Change
     condition: Condition
     round: int
+    step_in_round: int
 
 
 @dataclass(slots=True)
@@ -68,6 +71,7 @@ class PagingPlan:
         starts_fallback: Whether that begins now.
         responders: The requests for responders, by the key of their escalation.
         unanswered_requests: The IDs of the requests whose last round of pages has just ended.
+        in_trial_mode: Whether real alerts are held back as if they were silenced.
         look_again_at: The next time at which this incident's paging state may change. It does not take routes' hours,
             shifts or silences into account, because these change for all incidents at once.
     """
@@ -89,12 +93,18 @@ class PagingPlan:
     starts_fallback: bool = False
     responders: dict[str, AskedResponders] = field(default_factory=dict)
     unanswered_requests: list[str] = field(default_factory=list)
+    in_trial_mode: bool = False
     look_again_at: datetime | None = None
 
     @property
     def waiting_responder_channels(self) -> set[str]:
         """The channels of the responders who have not answered yet."""
         return {name for each in self.responders.values() for name in each.waiting_channels}
+
+    @property
+    def may_ask_approvers(self) -> bool:
+        """Whether approvers may be paged. In trial mode, they are paged only for an alert that a person raised."""
+        return not self.in_trial_mode or any(each.condition.is_requested for each in self.active)
 
     def wait_until(self, deadline: datetime | None) -> None:
         """Record a time at which the paging state may change."""
@@ -109,6 +119,8 @@ def page(
     routing: Routing,
     silences: Sequence[Silence],
     now: datetime,
+    *,
+    in_trial_mode: bool = False,
 ) -> PagingPlan:
     """Compute who should have been paged about a real incident by `now`.
 
@@ -123,7 +135,7 @@ def page(
     silences = [each for each in silences if each.applies_to(incident)]
     stored = (known.paged if known else None) or IncidentEscalations()
     before = stored.without_responders()
-    found = PagingPlan(before, incident.taken_by)
+    found = PagingPlan(before, incident.taken_by, in_trial_mode=in_trial_mode)
     routes, quiet = _routed(incident, history, routing, silences, now, found) if incident.ended_at is None else ({}, ())
     escalations = _followed_escalations(before, routes, quiet, now)
     for key, routed in sorted(routes.items(), key=lambda item: rank(item[1].lead)):
@@ -150,8 +162,14 @@ def page(
     if incident.silenced_until is not None and history.firing:
         found.reopens = incident.silenced_until <= now
         found.wait_until(incident.silenced_until)
+    found.is_quiet |= _is_only_real(found, history)
     _page_responders(found, incident, history, stored, routing, now)
     return found
+
+
+def _is_only_real(found: PagingPlan, history: History) -> bool:
+    """Return whether trial mode holds back everything about an incident, including the news that it has ended."""
+    return found.in_trial_mode and not found.routes and not any(each.is_requested for each in history.all_conditions)
 
 
 def _page_responders(
@@ -163,7 +181,9 @@ def _page_responders(
     now: datetime,
 ) -> None:
     """Add the requests for responders to `found`. Each has its own escalation, which is always urgent."""
-    condition = Condition(incident.title, "", incident.severity if incident.severity in URGENT else "high")
+    condition = Condition(
+        incident.title, "", incident.severity if incident.severity in URGENT else "high", is_requested=True
+    )
     new = Escalation(started_at=now, sequence=history.sequence, severity=condition.severity)
     escalations = dict(found.paged.escalations)
     for request in history.requests.values() if incident.ended_at is None else ():
@@ -220,6 +240,8 @@ def _routed(
         apply_snooze(routes, history, routing, now)
         found.ends_snooze = any(each.active and wakes_somebody(each) for each in routes.values())
     apply_responsibility(routes, history, routing)
+    if found.in_trial_mode:
+        apply_trial_mode(routes)
     found.active = sorted(dict.fromkeys(each for routed in routes.values() for each in routed.active), key=rank)
     found.is_quiet = bool(history.firing) and not found.active
     quiet = {key for key, each in routes.items() if not each.active and any(e.ended is None for e in each.episodes)}
@@ -427,7 +449,7 @@ def _queue(
     for each in new:
         of = EscalationStep(route=key, started_at=escalation.started_at, step=each.step)
         why = "untaken" if (each.step or each.contact) and change not in ("unreachable", "responder") else change
-        found.due.append(DuePage(of, each.channel, why, condition, round=each.step // steps))
+        found.due.append(DuePage(of, each.channel, why, condition, *divmod(each.step, steps)))
     pages = (*kept, *(QueuedPage(step=each.step, channel=each.channel) for each in new))
     current = max((each.step for each in pages), default=0) // steps
     pages = tuple(each for each in pages if each.step // steps == current)
@@ -447,6 +469,7 @@ def _without_alerts(
 ) -> None:
     """Choose the recipients of updates for an incident without firing alerts, using the alerts that fired last."""
     heard = [each for each in history.last_firing if not is_silenced(each, silences, now)]
+    heard = [each for each in heard if each.is_requested or not found.in_trial_mode]
     is_snoozed = incident.snoozed_until is not None and incident.snoozed_until > now
     found.is_quiet = incident.ended_at is None and (is_snoozed or (bool(history.last_firing) and not heard))
     found.wait_until(incident.snoozed_until if is_snoozed else None)

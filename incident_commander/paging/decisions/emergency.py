@@ -51,7 +51,8 @@ class Emergency:
             f"Somebody must open Incident Commander and acknowledge it.\n{self._ops}"
         )
         if shared:
-            await unit.outbox.add(of_installation(SUBJECT, body, "critical", shared, now))
+            message = of_installation(SUBJECT, body, "critical", shared, now)
+            await unit.outbox.add(message.updated({"despite_trial_mode": starting[0].paging.in_trial_mode}))
         return bool(shared)
 
     def began(self, stored: Sequence[Dispatch]) -> None:

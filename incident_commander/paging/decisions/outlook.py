@@ -11,6 +11,7 @@ from ...domain.texts import wording as text
 from ...domain.texts.messages import some_of
 from ...ingest.events import alert_payload
 from ...store import Database
+from ...store.trial_mode import active_trial_mode
 from ..routes.routing import Chain, Routing
 from ..silenced import covers
 from .conditions import Condition, Conditions
@@ -38,13 +39,14 @@ async def outlook_in(database: Database, routing: Routing, incident_id: Incident
     async with database.read(urgent=True) as unit:
         now = database.now()
         incident, history, known, silences, _ = await paging_inputs(unit, routing, incident_id, now)
+        in_trial_mode = await active_trial_mode(unit, now) is not None
     episode = next((each for each in history.firing.values() if alert in each.alerts), None)
     if episode is None or incident.ended_at is not None:
         return _nobody("the incident has already ended")
     usual = _outlook(episode.condition, routing, [each for each in silences if each.applies_to(incident)], now)
     if not usual.pages:
         return usual
-    plan = page(incident, history, known, routing, silences, now)
+    plan = page(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
     routes = [each for each in plan.routes.values() if episode in each.active]
     if not routes:
         return _nobody("the incident is snoozed")

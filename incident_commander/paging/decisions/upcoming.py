@@ -6,6 +6,7 @@ from datetime import datetime
 from ...domain.base import IncidentId
 from ...domain.notification import Delivery, EscalationStep
 from ...store import Database
+from ...store.trial_mode import active_trial_mode
 from ..delivery.attempts import with_result
 from ..routes.routing import Routing
 from .due_pages import page
@@ -33,12 +34,13 @@ async def upcoming_page(
     async with database.read(urgent=True) as unit:
         now = database.now()
         incident, history, known, silences, _ = await paging_inputs(unit, routing, incident_id, now)
+        in_trial_mode = await active_trial_mode(unit, now) is not None
     if known is None:
         return None
     everybody = (*routing.named.values(), *routing.directory.unlisted.values())
     recipients = [each for each in everybody if each.name not in besides]
     for _ in range(MOST_STEPS):
-        plan = page(incident, history, known, routing, silences, now)
+        plan = page(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
         due = {each.channel for each in plan.due}
         paged = (each.name for each in recipients if due.intersection(each.channels))
         if names := tuple(paged):

@@ -10,9 +10,15 @@ from datetime import datetime, timedelta
 
 from ...domain.alert import SEVERITIES, URGENT, Severity
 from ...domain.base import IncidentId
+from ...domain.incident import Incident
 from ...domain.message_text import MessageText
+from ...domain.notification import NotifiedState
+from ...domain.trial_mode import TrialMode
 from ...store import Database, Unit, is_unavailable
+from ...store.trial_mode import active_trial_mode
 from ..routes.routing import Routing
+from ..trial_mode.holding import add_rehearsal
+from ..trial_mode.rehearsal import rehearse
 from .acknowledging import queue_acknowledgement
 from .dispatch import Dispatch, apply, prepare
 from .emergency import Emergency
@@ -25,7 +31,7 @@ LONGEST_PAUSE_SECONDS = 0.4
 duration.
 """
 TICK_SECONDS = 1.0
-"""How often shifts, silences and the active hours of routes are checked."""
+"""How often shifts, silences, trial mode and the active hours of routes are checked."""
 INCIDENTS_AT_ONCE = 20
 """How many incidents share a transaction. A critical incident waits for at most one such batch."""
 RETRY_AFTER = timedelta(seconds=5)
@@ -75,6 +81,7 @@ class Watcher:
         self._waiting: dict[IncidentId, datetime] = {}
         self._deadlines: dict[IncidentId, datetime] = {}
         self._conditions: Hashable = None
+        self._trial_mode: TrialMode | None = None
         self._now: datetime | None = None
 
     @property
@@ -152,7 +159,8 @@ class Watcher:
         if self._now is None:
             self._severities |= await unit.paging.unsettled(RECENT_INCIDENTS)
             self._mark(self._severities, now)
-        conditions = self._routing.state_at(now), self._histories.silences(now)
+        self._trial_mode = await active_trial_mode(unit, now)
+        conditions = self._routing.state_at(now), self._histories.silences(now), self._trial_mode
         if conditions != self._conditions or (self._now is not None and now < self._now):
             self._mark(self._histories.followed(), now)
         self._conditions, self._now = conditions, now
@@ -178,24 +186,20 @@ class Watcher:
 
     async def _prepare(self, unit: Unit, batch: list[IncidentId], now: datetime) -> list[Dispatch]:
         dispatches: list[Dispatch] = []
-        settled, may_quote = set(batch), self._message_text.may_quote_model
+        settled = set(batch)
         for incident, known in await unit.paging.states(batch):
             await asyncio.sleep(0)  # SQLite is read in the event loop
             settled.remove(incident.id)
             try:
-                history, silences = await self._histories.of(unit, incident.id), self._histories.silences(now)
-                found = await prepare(
-                    unit, incident, history, known, self._routing, silences, self._page, now, may_quote_model=may_quote
-                )
+                found = await self._dispatch(unit, incident, known, now)
             except Exception as error:  # noqa: BLE001 - one incident must not hold up the others
                 self._failed(incident.id, error, now)
                 continue
             self.failing.discard(incident.id)
             dispatches.append(found)
             self._emergency.observe(found)
-            self._severities[incident.id] = (
-                found.paging.active[0].condition.severity if found.paging.active else "medium"
-            )
+            active = (found.rehearsal.plan if found.rehearsal else found.paging).active
+            self._severities[incident.id] = active[0].condition.severity if active else "medium"
             if found.look_again_at is not None:
                 self._deadlines[incident.id] = found.look_again_at
             elif incident.ended_at is not None:
@@ -205,6 +209,18 @@ class Watcher:
             self._emergency.forget(incident_id)
             self._severities.pop(incident_id, None)
         return dispatches
+
+    async def _dispatch(self, unit: Unit, incident: Incident, known: NotifiedState | None, now: datetime) -> Dispatch:
+        history, trial = await self._histories.of(unit, incident.id), self._trial_mode
+        inputs = incident, history, known, self._routing, self._histories.silences(now)
+        may_quote = self._message_text.may_quote_model
+        found = await prepare(
+            unit, *inputs, self._page, now, may_quote_model=may_quote, in_trial_mode=trial is not None
+        )
+        if trial is not None:
+            rehearsal = await rehearse(unit, trial, *inputs, now)
+            await add_rehearsal(unit, found, rehearsal, history, self._routing, self._page, now)
+        return found
 
     async def _apply(self, dispatches: list[Dispatch], now: datetime) -> None:
         """Store the dispatches in one transaction. If that fails, store each in a separate transaction."""

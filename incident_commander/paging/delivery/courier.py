@@ -16,11 +16,13 @@ from ...domain.base import IncidentId
 from ...domain.event import INSTALLATION
 from ...domain.notification import Delivery, Notification
 from ...store import Database
+from ...store.trial_mode import active_trial_mode
 from ...store.upkeep.outage import despite_outages
 from ..channels import Channel
 from ..channels.answers import Refusal
 from ..links import Links
 from ..routes.routing import RouteCriteria, Routing
+from ..trial_mode.queued import is_held, withdraw_held
 from .attempts import FIRST_RETRY, is_dealt_with, note_pages, note_repeating, record_attempt, withdraw
 from .backlog import Backlog
 from .batch import MOST_TOGETHER, Waiting, fitting, list_batch, message_of, pager_batches, parts_of, urgent_batch
@@ -129,8 +131,12 @@ class Courier:
         sending = tuple(self._sending.values())  # before the read, which may still return what is being sent
         async with self._database.read(urgent=True) as unit:
             by_channel = await self._backlog.read(unit, self._touched)
+            in_trial_mode = bool(by_channel) and await active_trial_mode(unit, self._database.now()) is not None
         self._touched = {message.incident_id for each in sending for message in each.batch.values()}
         now, self.looked_at = self._database.now(), time.monotonic()
+        if in_trial_mode and self._has_held(by_channel):
+            await self._withdraw_held(now)
+            return await self._start_due()
         if by_channel.keys() - self._routing.channels.keys():
             self._backlog = Backlog()
             await self._readdress(now)
@@ -150,6 +156,16 @@ class Courier:
             times += (self._list_at[name], pace.pages_at, pace.updates_at, pace.refused_at)
             times += (delivery.next_at for _, delivery in waiting.values())
         return min(at for at in times if at > now) - now
+
+    def _has_held(self, by_channel: Mapping[str, Waiting]) -> bool:
+        channels = self._routing.channels
+        return any(is_held(each, channels.get(name)) for name, own in by_channel.items() for each, _ in own.values())
+
+    async def _withdraw_held(self, now: datetime) -> None:
+        self._backlog = Backlog()
+        async with self._database.write(urgent=True) as unit:
+            changed = await withdraw_held(unit, self._routing.channels, now)
+        self._paged(changed)
 
     def _start(self, channel: Channel, batch: Mapping[int, Notification], work: Callable[[], Awaitable[None]]) -> None:
         task = asyncio.create_task(_logged(channel, work))

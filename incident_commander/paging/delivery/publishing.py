@@ -54,4 +54,5 @@ def of_installation(
         line=body,
         created_at=now,
         deliveries=tuple(Delivery(channel=channel, next_at=now) for channel in channels),
+        despite_trial_mode=True,
     )

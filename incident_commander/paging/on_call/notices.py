@@ -14,6 +14,7 @@ from ...domain.alert import SEVERITIES, Alert
 from ...domain.base import UtcDatetime, Value, utc_now
 from ...domain.incident import Incident
 from ...store import Database, Unit
+from ...store.trial_mode import active_trial_mode
 from ..routes.routing import RouteCriteria
 from ..schedules.model import LONGEST_TURN
 from ..schedules.wording import people_text, time_text
@@ -68,8 +69,9 @@ async def send_notices(database: Database, notifications: Notifications, now: da
                 notices += _handover(on_call, name, old.people, new.people, own, now)
             if new.warned_at != old.warned_at:
                 notices.append(_gap_warning(on_call, name, now))
+        warning = [trial.headline] if (trial := await active_trial_mode(unit, now)) else []
         for person, mine in _by_person(notices).items():
-            body = "\n\n".join((*(notice.body for notice in mine), f"{notifications.page}/on-call"))
+            body = "\n\n".join((*(notice.body for notice in mine), *warning, f"{notifications.page}/on-call"))
             await notifications.tell(unit, [person], "; ".join(notice.subject for notice in mine), body)
         await unit.values.put(_NAME, {name: each.model_dump(mode="json") for name, each in after.items()})
 

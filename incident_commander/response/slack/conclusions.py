@@ -12,6 +12,7 @@ from ...store import Database
 from ...store.model_opinions import recent_opinions
 from .message import model_update
 from .threads import first_thread
+from .trial_mode import is_held_back
 
 NEWEST_INVESTIGATIONS = 30
 
@@ -50,6 +51,8 @@ async def _place_to_post(database: Database, incident_id: IncidentId, name: str,
     """Return the thread for a conclusion, an empty string for the channel, or None if it is not to be posted."""
     async with database.read() as unit:
         if await unit.values.get(name) is not None:
+            return None
+        if await is_held_back(unit, await unit.incidents.find(incident_id), now):
             return None
         thread = await first_thread(unit, incident_id)
         if not (thread or await unit.values.names(f"slack/{incident_id}/")):

@@ -16,10 +16,12 @@ from ...paging.silences import moment
 from ...store import Database, Unit
 from ...store.incident_list import Filters
 from ...store.model_opinions import model_opinions
+from ...store.trial_mode import active_trial_mode
 from ...store.upkeep.outage import despite_outages
 from .conclusions import posted_name
 from .message import escalation, escalation_list
 from .threads import link_thread
+from .trial_mode import is_real
 
 WINDOW = timedelta(minutes=5)
 MOST_SINGLE = 5
@@ -80,6 +82,8 @@ class Escalations:
         at = await moment(unit, now)
         listed = await unit.incident_list.page(Filters(), at, "needs_you", "newest", NEWEST_INCIDENTS)
         escalated = [each for each in listed if each.status == "escalated"]
+        if await active_trial_mode(unit, now):
+            escalated = [each for each in escalated if not is_real(each)]
         self._posted = {each.id for each in escalated if each.id in self._posted or await unit.values.get(_name(each))}
         waiting = (each for each in escalated if each.id not in self._posted)
         return sorted(waiting, key=lambda each: SEVERITIES.index(each.severity))

@@ -20,6 +20,7 @@ from .conclusions import post_conclusions
 from .escalations import Escalations
 from .message import proposal_notice, question
 from .threads import link_thread
+from .trial_mode import is_held_back
 
 LOOK_SECONDS = 30.0
 """The interval at which approval requests are polled. It is also the longest wait after Slack has rejected a message.
@@ -125,10 +126,8 @@ class SlackAsking:
             async with self._database.read() as unit:
                 if name in self._rejected or await unit.values.get(name) is not None:
                     continue
-                if (
-                    await unit.incident_list.group_of(asked.incident_id, await moment(unit, now, asked.incident_id))
-                    == "quiet"
-                ):
+                group = await unit.incident_list.group_of(asked.incident_id, await moment(unit, now, asked.incident_id))
+                if group == "quiet" or await is_held_back(unit, await unit.incidents.find(asked.incident_id), now):
                     continue
             await asyncio.sleep(pause_seconds)
             pause_seconds = self._pause_seconds

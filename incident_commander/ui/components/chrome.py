@@ -8,6 +8,7 @@ from ..hosting.links import asset_url
 from ..operator import OperatorState
 from ..ops import controls
 from ..ops.state import LiveState
+from ..ops.trial_mode import trial_mode_banner
 from .browser import CommandMenu, TimeZoneForm
 from .dialogs import dialog, opener
 from .help import help_link
@@ -84,6 +85,7 @@ def page(*children: rx.Component, current: str, status: rx.Component | None = No
         ),
         rx.el.main(
             controls.banner(),
+            trial_mode_banner(),
             rx.cond(OperatorState.closed, closed(), rx.fragment(*children)),
             id="content",
             tab_index=-1,

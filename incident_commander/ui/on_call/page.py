@@ -19,6 +19,7 @@ from .reading import TABS, ChangeRow
 from .rows import EVERYBODY
 from .schedules import schedules_tab
 from .state import CONTROL, PATH, InvitationRow, OnCallState
+from .trial_mode import trial_mode_button, trial_mode_panel
 
 LOOK_SECONDS = 5
 
@@ -27,6 +28,7 @@ def on_call() -> rx.Component:
     content = rx.el.div(
         rx.el.header(rx.el.h1("On call"), _transfer(), class_name="page-title"),
         rx.el.p(OnCallState.trouble, class_name="problem", role="alert"),
+        trial_mode_panel(),
         rx.cond(OnCallState.routes_problem != "", _refused()),
         rx.cond(
             OnCallState.routes_warnings,
@@ -81,6 +83,7 @@ def _transfer() -> rx.Component:
         rx.cond(OnCallState.may_undo, edit_button("Undo the last change", UNDO)),
         edit_button("Import", "import"),
         rx.cond(OnCallState.may_edit & OnCallState.has_routes, export),
+        trial_mode_button(),
         class_name="buttons",
     )
 

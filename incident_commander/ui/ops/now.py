@@ -23,6 +23,7 @@ from .people import add_note
 from .responders import responders
 from .state import LiveState
 from .suggestions import suggestions
+from .trial_mode import withheld_pages
 
 
 def now() -> rx.Component:
@@ -47,6 +48,7 @@ def now() -> rx.Component:
             class_name="column",
         ),
         rx.el.div(
+            withheld_pages(),
             _why(),
             changed,
             latest,

@@ -11,6 +11,7 @@ from pathlib import Path
 from ...access.content_policy import content_policy, script_hashes
 from ...domain.base import utc_now
 from ...domain.settings import PROJECT
+from ...domain.trial_mode import TrialMode
 from ..charts import HEIGHT, WIDTH, ChartView
 from ..local_times import WrittenTime, split_at_times
 from ..operator import ApprovalRow
@@ -69,6 +70,15 @@ def _approve(asked: ApprovalRow, approver: str, incident_url: str, *, is_primary
     if is_primary:
         return f'<button id="approve" class="primary" {attributes}>Approve as {escape(approver)}</button>'
     return f'<button class="secondary" {attributes}>Approve as {escape(approver)}: {escape(asked.text)}</button>'
+
+
+def with_trial_mode(page: str, trial: TrialMode | None) -> str:
+    """Add the notice that paging is off to the top of any of these pages, if trial mode is on."""
+    if trial is None:
+        return page
+    notice = f'<p class="callout" data-tone="warn" id="trial-banner">{_with_times(trial.headline, trial.ends_at)}</p>'
+    start = page.index(">", page.index("<main ")) + 1
+    return page[:start] + notice + page[start:]
 
 
 def refusal_page(heading: str, reason: str, *choices: Choice) -> str:

@@ -34,6 +34,9 @@ _CHANGES: tuple[EventKind, ...] = (
     "absence.added",
     "absence.covered",
     "absence.cancelled",
+    "trial_mode.started",
+    "trial_mode.changed",
+    "trial_mode.ended",
 )
 
 

@@ -34,6 +34,7 @@ from ..model.trace import trace_rows, without_trace
 from ..model.work import model_work
 from ..ops import AboutView, ChangeRow, HintRow, OpsView
 from ..timeline import TimelineRow, timeline_rows
+from ..trial_mode import withheld_rows
 from .address import BACKTEST, RECORDING
 from .inaction import Obstacle, without_telemetry
 from .incident_data import IncidentData
@@ -85,6 +86,7 @@ def tab_view(data: IncidentData, tab: str, rule: QuorumRule) -> OpsView:
             defect = found.defect if found else None
             return OpsView(
                 answers=answers_view(data),
+                withheld=withheld_rows(record),
                 label=label_view(record),
                 model_work=model_work(record, utc_now()),
                 firing=firing,

@@ -18,6 +18,7 @@ from ...replay.recording import UnreadableRecording
 from ...response.people.action_items import action_items
 from ...store import UnknownIncident
 from ...store.incident_list import GROUPS, Filters
+from ...store.trial_mode import active_trial_mode
 from ..ai import AiState, ai_view
 from ..backtest import backtest_views, shadow_view
 from ..board import AGENT_RUNS, agent_row
@@ -38,6 +39,7 @@ from ..real_actions import real_actions
 from ..recording.folder import RecordingsFolder
 from ..reports.postmortems import pins_of
 from ..reports.status.file import StatusFile
+from ..trial_mode import trial_mode_view
 from .address import BACKTEST, OF_PERIOD, RECORDING, Address, incident_href, is_within
 from .attention import News, newest_news
 from .demo import demo_views
@@ -72,14 +74,16 @@ class Pages:
 
     async def bar(self, within: tuple[str, ...] | None = None) -> OpsView:
         """Return the data of the navigation bar, for viewers who may read the services in `within`."""
-        if within == ():
-            return OpsView(needs_you=0, news=News(), kill_switch=OpsView().kill_switch)
         async with self.operations.database.read() as unit:
+            trial = trial_mode_view(await active_trial_mode(unit, datetime.now(UTC)), may_read=within != ())
+            if within == ():
+                return OpsView(needs_you=0, news=News(), kill_switch=OpsView().kill_switch, trial_mode=trial)
             now = await moment(unit, datetime.now(UTC))
             return OpsView(
                 needs_you=(await unit.incident_list.counts(Filters(within=within), now, over=False))["needs_you"],
                 news=await newest_news(unit, now, within),
                 kill_switch=kill_switch_view(await kill_switch(unit)),
+                trial_mode=trial,
             )
 
     async def dashboard(self, within: tuple[str, ...] | None = None, *, is_signed_in: bool = False) -> OpsView:

@@ -23,6 +23,7 @@ from ...api.served import api_over, client_of
 from ...loopback.slack import SIGNING_SECRET, LoopbackSlack, fault_of, slack
 from ...paging.test_service import breaks
 from ...store.databases import alert, incident, opened
+from ...trial_mode import set_trial_mode
 from .test_questions import PAGE, Questions, asking
 
 
@@ -109,3 +110,17 @@ def test_a_title_stays_text() -> None:
     message = escalation(incident(title="<!channel> " * 500), "<!channel> " * 500, PAGE)
     assert fault_of(message) == ""
     assert "<!channel>" not in str(message)
+
+
+async def test_trial_mode_holds_back_both_kinds_of_message_until_it_ends(database, theirs):
+    await set_trial_mode(database, datetime.now(UTC))
+    async with database.write() as unit:
+        await unit.incidents.add(incident(status="awaiting_approval"))
+    ours = asking(database, Questions(asked()), theirs)
+    await ours.look()
+    await breaks(database, "inc-2")
+    await ours.look()
+    assert theirs.messages == []
+    await set_trial_mode(database, datetime.now(UTC), on=False)
+    await ours.look()
+    assert [str(each["text"]).split(":")[0] for each in theirs.messages] == ["Approval requested", "Needs you"]

@@ -1,0 +1,58 @@
+"""Completes the paging decisions about an incident while trial mode holds back its real alerts."""
+
+from datetime import datetime
+
+from ...domain.notification import IncidentEscalations, Notification, NotifiedState
+from ...store import Unit
+from ..decisions.addressing import Envelope, recent_record, written
+from ..decisions.dispatch import Dispatch
+from ..decisions.history import History
+from ..decisions.updates import ENDED, current_state
+from ..routes.routing import Routing
+from .rehearsal import Rehearsal
+
+
+async def add_rehearsal(
+    unit: Unit, found: Dispatch, rehearsal: Rehearsal, history: History, routing: Routing, ops: str, now: datetime
+) -> None:
+    """Add a rehearsal to a dispatch that was prepared for trial mode, and let the dispatch's own messages through.
+
+    Args:
+        ops: The URL of /ops.
+    """
+    found.rehearsal = rehearsal
+    found.paging.holder = rehearsal.plan.holder  # an acknowledgement ends for the same reasons as always
+    deadlines = (found.look_again_at, rehearsal.plan.look_again_at)
+    found.look_again_at = min((at for at in deadlines if at), default=None)
+    if found.paging.is_quiet and (found.incident.ended_at or rehearsal.plan.holder):
+        found.notifications += await _resolutions(unit, found, history, routing, ops, now)
+        found.known = _settled(found, rehearsal, history)
+    if found.known is not None and found.paging.is_quiet:
+        found.known = found.known.updated({"plan": None})  # so that the approval is requested when paging resumes
+    found.notifications = [each.updated({"despite_trial_mode": True}) for each in found.notifications]
+
+
+def _settled(found: Dispatch, rehearsal: Rehearsal, history: History) -> NotifiedState | None:
+    """Return a state in which an ended or acknowledged incident is no news, so that resuming pages nobody about it."""
+    known = found.known
+    current = current_state(known, found.incident, history, rehearsal.plan.active)
+    if known is None and (current.phase == "over" or current.severity == "low"):
+        return None
+    facts = {name: getattr(current, name) for name in ("phase", "severity", "services", "cause", "cause_key")}
+    of_responders = found.paging.paged.escalations if found.incident.ended_at is None else {}
+    paged = IncidentEscalations(sequence=history.sequence, escalations=of_responders)
+    return (known or current).updated({**facts, "paged": paged})
+
+
+async def _resolutions(
+    unit: Unit, found: Dispatch, history: History, routing: Routing, ops: str, now: datetime
+) -> list[Notification]:
+    """Resolve an ended incident in the paging services that it was sent to earlier, which would otherwise page on."""
+    before, phase = found.before, current_state(found.before, found.incident, history, ()).phase
+    if before is None or before.phase in ENDED or phase not in ENDED:
+        return []
+    pagers = [name for name in before.channels if name in routing.channels and routing.channels[name].keeps_incidents]
+    if not pagers:
+        return []
+    envelope = Envelope("fixed" if phase == "fixed" else "over", before.severity, False, {name: [] for name in pagers})
+    return await written(unit, await recent_record(unit, found.incident), [envelope], ops, now)

@@ -1,0 +1,18 @@
+"""Decides which incidents are kept out of Slack while trial mode is on. They are posted once it has ended."""
+
+from datetime import datetime
+
+from ...domain.alert import DECLARED_SOURCE
+from ...domain.incident import Incident
+from ...store import Unit
+from ...store.trial_mode import active_trial_mode
+
+
+async def is_held_back(unit: Unit, incident: Incident | None, now: datetime) -> bool:
+    """Return whether trial mode keeps an incident out of Slack at this time."""
+    return incident is not None and is_real(incident) and await active_trial_mode(unit, now) is not None
+
+
+def is_real(incident: Incident) -> bool:
+    """Return whether an incident is neither a practice run nor declared by a person."""
+    return not incident.traits.simulated and DECLARED_SOURCE not in incident.sources

@@ -1,0 +1,34 @@
+"""Stores trial mode as one value, which every worker reads before it pages or runs an action."""
+
+import logging
+from datetime import datetime
+
+from pydantic import ValidationError
+
+from ..domain.trial_mode import TrialMode
+from . import Unit
+
+_NAME = "trial-mode"
+
+log = logging.getLogger(__name__)
+
+
+async def active_trial_mode(unit: Unit, now: datetime) -> TrialMode | None:
+    """Return trial mode if it is on at this time, and None otherwise."""
+    trial = await last_trial_mode(unit)
+    return trial if trial is not None and trial.is_on(now) else None
+
+
+async def last_trial_mode(unit: Unit) -> TrialMode | None:
+    """Return the current or last period of trial mode. A value that cannot be read never turns paging off."""
+    document = await unit.values.document(_NAME)
+    try:
+        return None if document is None else TrialMode.model_validate_json(document)
+    except ValidationError:
+        log.error("the stored trial mode cannot be read, so it counts as off")
+        return None
+
+
+async def put_trial_mode(unit: Unit, trial: TrialMode) -> None:
+    """Store the current period of trial mode."""
+    await unit.values.put_document(_NAME, trial.model_dump_json())

@@ -1,0 +1,118 @@
+"""The controls with which an admin starts, extends and ends trial mode."""
+
+from datetime import timedelta
+
+import reflex as rx
+
+from ...access import reason_of
+from ...domain.trial_mode import MAX_DAYS
+from ...views.operations import Operations
+from ..components.dialogs import opener
+from ..components.operator import field, for_operators, form_dialog, may, reason
+from ..components.panels import muted, panel
+from ..operator import TOAST, OperatorState, act
+from ..ops.state import LiveState
+
+CONTROL = f"{TOAST}trial-mode"
+DEFAULT_DAYS = 14
+
+
+class TrialModeState(OperatorState):
+    @rx.event(background=True)
+    async def turn_on(self, form: dict[str, str]) -> None:
+        """Start trial mode for a number of days, or move its end to that many days from now."""
+
+        async def work(operations: Operations, by: str) -> str:
+            days, why = _days(str(form.get("days", ""))), reason_of(str(form.get("reason", "")), required=False)
+            return (await operations.trial_mode.turn_on(days, by, why)).headline
+
+        await act(self, CONTROL, work)
+
+    @rx.event(background=True)
+    async def turn_off(self, form: dict[str, str]) -> None:
+        """End trial mode now."""
+
+        async def work(operations: Operations, by: str) -> str:
+            await operations.trial_mode.turn_off(by, reason_of(str(form.get("reason", "")), required=False))
+            return "Trial mode has ended, and paging is on again."
+
+        await act(self, CONTROL, work)
+
+
+def trial_mode_button() -> rx.Component:
+    """Render the button that starts trial mode, for admins."""
+    return rx.cond(may("administer") & ~LiveState.trial_mode.on, opener("Trial mode", "start-trial", "quiet-button"))
+
+
+def trial_mode_panel() -> rx.Component:
+    """Render the controls for a running trial, and all dialogs of trial mode."""
+    trial = LiveState.trial_mode
+    buttons = rx.el.div(
+        opener("End trial mode", "end-trial"),
+        opener("Change the end", "extend-trial", "quiet-button"),
+        class_name="buttons",
+    )
+    running = panel(
+        "Trial mode",
+        rx.el.p(
+            "Each incident shows who would have been paged. Test pages, declared incidents and handovers still page."
+        ),
+        muted("Set by ", trial.by, rx.cond(trial.reason != "", rx.fragment(": ", trial.reason), ".")),
+        for_operators(buttons, to="end trial mode", right="administer"),
+        name="trial-mode",
+    )
+    return rx.fragment(rx.cond(trial.on, running), *_dialogs())
+
+
+def _dialogs() -> list[rx.Component]:
+    def days(label: str) -> rx.Component:
+        return field(label, "days", type="number", min=1, max=MAX_DAYS, default_value=str(DEFAULT_DAYS), required=True)
+
+    def explanation(*parts: rx.Var[str] | str) -> rx.Component:
+        return rx.el.p(*parts, class_name="wide")
+
+    return [
+        form_dialog(
+            CONTROL,
+            "start-trial",
+            "Start trial mode",
+            TrialModeState.turn_on,
+            explanation(
+                "Use trial mode while your old pager is still on duty. Real alerts page nobody, and no action runs "
+                "automatically. Each incident shows who would have been paged."
+            ),
+            explanation("Everybody on call is notified now. When the trial ends, paging resumes by itself."),
+            days(f"Length in days (at most {MAX_DAYS})"),
+            reason("Reason (optional)", required=False),
+        ),
+        form_dialog(
+            CONTROL,
+            "extend-trial",
+            "Change the end",
+            TrialModeState.turn_on,
+            explanation(
+                f"Trial mode lasts at most {MAX_DAYS} days in total, so it must end by ",
+                LiveState.trial_mode.latest_end,
+                ". Everybody on call is notified of the new end.",
+            ),
+            days("Days from now"),
+            reason("Reason (optional)", required=False),
+        ),
+        form_dialog(
+            CONTROL,
+            "end-trial",
+            "End trial mode",
+            TrialModeState.turn_off,
+            explanation(
+                "Paging resumes now, and actions may run automatically again. Alerts that are still firing page the "
+                "first step of their route, unless they are acknowledged."
+            ),
+            reason("Reason (optional)", required=False),
+        ),
+    ]
+
+
+def _days(typed: str) -> timedelta:
+    if typed.strip() not in map(str, range(1, MAX_DAYS + 1)):
+        raise ValueError(f"enter a whole number of days from 1 to {MAX_DAYS}")
+    return timedelta(days=int(typed))

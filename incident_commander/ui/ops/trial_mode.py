@@ -1,0 +1,44 @@
+"""Trial mode on the pages: the banner on every page, and the pages that an incident would have sent."""
+
+import reflex as rx
+
+from ...domain.health import ON_CALL_PATH
+from ...paging.trial_mode.rehearsal import MAX_RECORDED_ROUNDS
+from ...views.trial_mode import WithheldRow
+from ..components.panels import first_rows, muted, panel
+from .state import LiveState
+
+SHOWN_PAGES = 4
+
+
+def trial_mode_banner() -> rx.Component:
+    """Render a banner across the page while trial mode is on."""
+    trial = LiveState.trial_mode
+    banner = rx.el.p(
+        rx.el.strong(trial.headline),
+        " Real alerts page nobody, and no action runs automatically. ",
+        rx.cond(trial.by != "", rx.el.a("Manage trial mode", href=ON_CALL_PATH)),
+        class_name="kill-banner trial-banner",
+        id="trial-banner",
+    )
+    return rx.el.div(rx.cond(trial.on, banner), role="status", class_name="kill-banner-place")
+
+
+def withheld_pages() -> rx.Component:
+    """Render who would have been paged for an incident. The panel is left out if no page was withheld."""
+    return rx.cond(
+        LiveState.withheld,
+        panel(
+            "Who would have been paged",
+            first_rows(LiveState.withheld, _withheld, SHOWN_PAGES),
+            muted(
+                "Trial mode was on, so none of these pages was sent. "
+                f"Steps are added when they fall due, for up to {MAX_RECORDED_ROUNDS} rounds."
+            ),
+            name="withheld",
+        ),
+    )
+
+
+def _withheld(row: WithheldRow) -> rx.Component:
+    return rx.el.li(rx.el.div(rx.el.p(rx.el.strong(row.who), " by ", row.how), muted(row.at, " · ", row.why)))

@@ -1,0 +1,61 @@
+"""What the pages show of trial mode: its banner, and who would have been paged for an incident."""
+
+from ..domain.base import Value
+from ..domain.record import IncidentRecord
+from ..domain.texts import wording as text
+from ..domain.texts.reader_zone import local_time
+from ..domain.trial_mode import TrialMode, WithheldPage, moment_text
+from .local_times import Verbatim
+from .on_call.overview import service_of
+
+MAX_ROWS = 100
+"""How many withheld pages an incident's first tab lists. Its timeline has all of them."""
+
+
+class TrialModeView(Value):
+    """The state of trial mode. The texts are empty while it is off.
+
+    Attributes:
+        by, reason, latest_end: These are empty for a viewer who may read no service.
+    """
+
+    on: bool = False
+    headline: str = ""
+    by: Verbatim = ""
+    reason: Verbatim = ""
+    latest_end: str = ""
+
+
+class WithheldRow(Value):
+    """A page that would have been sent: to whom, by which services, when, and at which step of which alert."""
+
+    who: Verbatim
+    how: Verbatim
+    at: str
+    why: Verbatim
+
+
+def trial_mode_view(trial: TrialMode | None, *, may_read: bool = True) -> TrialModeView:
+    """Return the state of trial mode. Everybody learns that paging is off and until when, even before signing in."""
+    if trial is None:
+        return TrialModeView()
+    view = TrialModeView(on=True, headline=trial.headline)
+    details = {"by": trial.by, "reason": trial.reason, "latest_end": moment_text(trial.latest_end)}
+    return view.updated(details) if may_read else view
+
+
+def withheld_rows(record: IncidentRecord) -> tuple[WithheldRow, ...]:
+    """Return the pages that trial mode kept from being sent, oldest first."""
+    rows = []
+    for event in record.of_kind("page.withheld")[:MAX_ROWS]:
+        page = WithheldPage.model_validate(event.payload)
+        services = dict.fromkeys(service_of(each.removeprefix(f"{page.recipient}: ")) for each in page.channels)
+        rows.append(
+            WithheldRow(
+                who=page.recipient or "The channels that get every message",
+                how=text.listed(list(services)),
+                at=local_time(event.occurred_at, "%-d %b %H:%M:%S"),
+                why=f"{page.stage} for {text.one_line(page.alert, 80)} ({page.severity})",
+            )
+        )
+    return tuple(rows)
