@@ -80,7 +80,8 @@ def test_an_admin_connects_a_mail_server_confirms_an_address_and_disconnects(own
     sign_in(page)
     person = {"Person 1": "ana", "Phone number 1": "+1 (415) 555-0123", "Email address 1": "ana@example.com"}
     type_into(page.locator("#first-setup"), person)
-    expect(press(page, "Preview").locator(".review")).to_contain_text("Twilio is not connected")
+    press(page, "Preview")
+    expect(page.locator("#first-setup .review")).to_contain_text("Twilio is not connected")
     page.get_by_label("Save it anyway").check()
     press(page, "Save")
     expect(page.locator("#unconnected")).to_contain_text("ana cannot be paged at all")
