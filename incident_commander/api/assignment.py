@@ -101,8 +101,6 @@ def taking_router(services: ApiServices) -> APIRouter:
         within = {True: None, False: (), None: operator.rights.within("respond")}[all_teams]
         channels = routing.channels_of(name) if all_teams is False or (is_person and not all_teams) else ()
         found = await share_of(database, routing, incident_id, Responder(name, channels, within))
-        personal = await share_of(database, routing, incident_id, Responder.person(routing, name))
-        found = replace(found, answers=personal.answers, only_answers=personal.only_answers and not all_teams)
         entitlement = entitlement_of(services, operator)
         if all_teams:
             await entitlement.to_take(incident_id, found)
@@ -121,14 +119,12 @@ def taking_router(services: ApiServices) -> APIRouter:
         asked, key = await read_as(TakeAsked, request), IncidentId(incident_id)
         by = await person("by", asked.by or operator.name, key, operator)
         own = await share(key, by, operator, asked.all_teams, is_person=operator.has_account)
+        own = await _with_answers(services, key, own, operator, takes_over=bool(asked.all_teams) or by != operator.name)
         try:
             await assign(database, routing, key, by, operator.name, asked.reason, share=own)
         except UnknownPerson as error:
             raise Refused(422, "by", by, str(error), _CHOOSE_ANOTHER) from error
-        if own.only_answers and by == operator.name:
-            async with database.read() as unit:
-                return Taken(incident_id=key, taken_by=(await unit.incidents.get(key)).taken_by, answered=True)
-        return Taken(incident_id=incident_id, taken_by=by, still_paging=list(own.others))
+        return await _taken(services, key, by, own)
 
     @router.post(
         "/api/incidents/{incident_id}/hand-over",
@@ -158,3 +154,19 @@ def taking_router(services: ApiServices) -> APIRouter:
         return Taken(incident_id=incident_id, taken_by="")
 
     return router
+
+
+async def _with_answers(
+    services: ApiServices, incident_id: IncidentId, share: Share, operator: Operator, *, takes_over: bool
+) -> Share:
+    """Add the requests that an operator answers as a responder. A token's name is enough to recognise them."""
+    routing = services.routing
+    personal = await share_of(services.database, routing, incident_id, Responder.person(routing, operator.name))
+    return replace(share, answers=personal.answers, only_answers=personal.only_answers and not takes_over)
+
+
+async def _taken(services: ApiServices, incident_id: IncidentId, by: str, share: Share) -> Taken:
+    if not share.only_answers:
+        return Taken(incident_id=incident_id, taken_by=by, still_paging=list(share.others))
+    async with services.database.read() as unit:
+        return Taken(incident_id=incident_id, taken_by=(await unit.incidents.get(incident_id)).taken_by, answered=True)

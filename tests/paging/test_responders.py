@@ -1,8 +1,11 @@
 """A responder is paged beside the routes' escalations, and their answer changes nothing but their own request."""
 
+from datetime import timedelta
+
 import pytest
 
 from incident_commander.paging.decisions.teams import Responder
+from incident_commander.paging.trial_mode.switch import TrialModeSwitch
 from incident_commander.response.assignment import acknowledge
 from incident_commander.response.manual import NotPossible
 from incident_commander.response.people.assignees import UnknownPerson
@@ -114,6 +117,19 @@ async def test_neither_a_silence_nor_a_low_severity_holds_the_page_back_and_clos
     assert await on_call.settle() == []
     assert await on_call.requests("errors") == {}
     assert await on_call.add_responder("errors", "cy") == [f"cy: {severity.upper()}, ana asks for help"]
+
+
+async def test_trial_mode_holds_back_neither_the_page_nor_the_news_that_the_incident_has_ended(on_call):
+    await on_call.fire("errors")
+    await on_call.acknowledge("errors")
+    on_call.down.add("cy")
+    await on_call.add_responder("errors", "cy")
+    await TrialModeSwitch(on_call.database, on_call.notifications).turn_on(timedelta(days=1), "ana")
+    await on_call.settle()
+    on_call.down.clear()
+    assert f"cy: {ASKED}" in await on_call.wait(30)
+    assert await on_call.add_responder("errors", "dba") == [f"dba: {ASKED}"]
+    assert await on_call.resolve("errors") == ["cy: CRITICAL, closed", "dba: CRITICAL, closed"]
 
 
 async def test_a_merge_carries_the_requests_over(on_call):

@@ -1,11 +1,13 @@
 """A declared incident is paged like any other, ends only by hand, and says plainly when it pages nobody."""
 
 import asyncio
+from datetime import timedelta
 
 import pytest
 
 from incident_commander.business.facts import History
 from incident_commander.domain.times import TO_DETECT, incident_times
+from incident_commander.paging.trial_mode.switch import TrialModeSwitch
 from incident_commander.response.declaring import Declaration, declare
 from incident_commander.response.stage_context import load_record
 from incident_commander.views.timeline import timeline_rows
@@ -40,6 +42,15 @@ async def test_a_declaration_pages_by_the_routes_whatever_its_title(on_call, tit
     assert "Declared by cy: The banner is always firing errors" in on_call.attempts[0].message.body
     record = await load_record(on_call.database, found.incident_id)
     assert f"cy declared an incident: {title}" in [row.title for row in timeline_rows(record)]
+
+
+async def test_a_declaration_pages_in_trial_mode_even_if_it_joins_an_incident_that_paged_nobody(on_call):
+    await TrialModeSwitch(on_call.database, on_call.notifications).turn_on(timedelta(days=1), "ana")
+    await on_call.settle()
+    assert await on_call.fire("errors") == []
+    found = await declared(on_call)
+    assert (found.became, found.paging) == ("joined", "This pages ana.")
+    assert await on_call.wait(5) == ["ana: CRITICAL, needs you"]
 
 
 async def test_a_repeated_request_makes_one_incident(on_call):

@@ -66,7 +66,8 @@ class Envelope:
     @property
     def is_requested(self) -> bool:
         """Whether a person asked for this message, so that it is still sent if trial mode starts while it waits."""
-        return self.change in ("handed_over", "assigned") or bool(self.condition and self.condition.is_requested)
+        is_by_hand = self.change in ("handed_over", "assigned", "responder")
+        return is_by_hand or bool(self.condition and self.condition.is_requested)
 
 
 def envelopes(
@@ -96,7 +97,7 @@ def envelopes(
         if names := [
             name for name in (first_channels([holder]) if holder else routing.always) if name not in of_channel
         ]:
-            change = "handed_over" if assignment.is_handover else "assigned"
+            change: Change = "handed_over" if assignment.is_handover else "assigned"
             found.append(Envelope(change, update.known.severity, True, {name: [] for name in names}))
             of_channel |= dict.fromkeys(names, found[-1])
     if update.change is None or update.known is None:

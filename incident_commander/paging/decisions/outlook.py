@@ -54,7 +54,7 @@ async def outlook_in(database: Database, routing: Routing, incident_id: Incident
         return _nobody(f"{routes[0].holder} has already acknowledged the incident")
     if handover := next((each.handover for each in routes if each.handover), None):
         return Outlook(True, f"The incident is being handed over to {handover.to}.")
-    if any(other.began < episode.began for each in routes for other in each.unseen if each.lead is other):
+    if all(each.lead.began < episode.began for each in routes):
         return Outlook(True, "The people on its route have already been notified, and nobody has acknowledged it yet.")
     return usual
 

@@ -47,12 +47,17 @@ def _settled(found: Dispatch, rehearsal: Rehearsal, history: History) -> Notifie
 async def _resolutions(
     unit: Unit, found: Dispatch, history: History, routing: Routing, ops: str, now: datetime
 ) -> list[Notification]:
-    """Resolve an ended incident in the paging services that it was sent to earlier, which would otherwise page on."""
+    """Resolve an ended incident in the paging services that it was sent to earlier, which would otherwise page on.
+
+    The responders whom a person added are told too.
+    """
     before, phase = found.before, current_state(found.before, found.incident, history, ()).phase
     if before is None or before.phase in ENDED or phase not in ENDED:
         return []
-    pagers = [name for name in before.channels if name in routing.channels and routing.channels[name].keeps_incidents]
-    if not pagers:
+    asked = {name for each in (before.paged.of_responders.values() if before.paged else ()) for name in each.channels}
+    told = (name for name in before.channels if name in routing.channels)
+    names = [name for name in told if name in asked or routing.channels[name].keeps_incidents]
+    if not names:
         return []
-    envelope = Envelope("fixed" if phase == "fixed" else "over", before.severity, False, {name: [] for name in pagers})
+    envelope = Envelope("fixed" if phase == "fixed" else "over", before.severity, False, {name: [] for name in names})
     return await written(unit, await recent_record(unit, found.incident), [envelope], ops, now)

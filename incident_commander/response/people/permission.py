@@ -121,11 +121,10 @@ def incident_named(written: str) -> IncidentId:
 
 async def _covers(unit: Unit, rights: Rights, right: Right, rule: Rule, fields: dict[str, str]) -> bool:
     """Return whether a person's service-scoped rights cover every object that the fields refer to."""
-    if rule.over == "silence":
+    if rule.over == "silence" and fields.get("do") == "end-silence":
         known = await silences(unit, datetime.now(UTC))
-        ended = [name for each in known if each.id == fields.get("silence") for name in each.services]
-        return rights.has(right, ended if fields.get("do") == "end-silence" else [fields.get("service", "").strip()])
-    if rule.over == "service":
+        return rights.has(right, [name for each in known if each.id == fields.get("silence") for name in each.services])
+    if rule.over in ("silence", "service"):
         return rights.has(right, [fields.get("service", "").strip()])
     if rule.over == "risk":
         risk = await open_risk(unit.values, fields.get("risk", ""))

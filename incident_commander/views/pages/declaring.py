@@ -2,6 +2,7 @@
 
 from pydantic import ValidationError
 
+from ...domain.incident import IncidentStatus
 from ...ingest.declared import declared_alert
 from ...paging.decisions.outlook import Outlook, outlook_of_new
 from ...paging.silences import active_silences
@@ -12,6 +13,7 @@ from ..operations import Operations
 MAX_SUGGESTIONS = 500
 _RECENT_INCIDENTS = 200
 """The number of incidents whose services are suggested."""
+_OPEN: tuple[IncidentStatus, ...] = ("open", "escalated", "awaiting_approval")
 NO_SERVICE = Outlook(True, "Enter a service to see who will be paged.")
 
 
@@ -38,10 +40,10 @@ async def preview(operations: Operations, by: str, typed: dict[str, str], within
     if within is not None and asked.service.lower() not in within:
         return Outlook(False, f"Your role does not cover {asked.service}, so you cannot declare an incident for it.")
     database, routing = operations.database, operations.notifications.routing
-    now, statuses = database.now(), ("open", "escalated", "awaiting_approval")
+    now = database.now()
     async with database.read() as unit:
         silences = await active_silences(unit, now)
-        related = await unit.incidents.page(limit=1, statuses=statuses, practice=False, within=(asked.service.lower(),))
+        related = await unit.incidents.page(limit=1, statuses=_OPEN, practice=False, within=(asked.service.lower(),))
     alert = declared_alert(asked.title, asked.service, asked.severity, "", by, now)
     outlook = outlook_of_new(alert, routing, silences, now)
     if not related or not outlook.pages:
