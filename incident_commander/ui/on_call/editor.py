@@ -124,12 +124,13 @@ def _field(field: FormField, is_first: bool) -> rx.Component:
     def labelled(control: rx.Component, wide: bool = field.wide) -> rx.Component:
         return rx.el.label(rx.el.span(field.label), control, class_name=rx.cond(wide, "wide", ""))
 
+    lines = rx.el.textarea(default_value=field.value, rows=14, required=True, spell_check=False, **common)
     return rx.match(
         field.kind,
         ("heading", rx.el.h3(field.label, class_name="wide")),
         ("checkbox", rx.el.label(box, rx.el.span(field.label), class_name="tick")),
         ("select", labelled(rx.el.select(options, default_value=field.value, **common))),
-        ("lines", labelled(rx.el.textarea(rows=14, required=True, spell_check=False, **common), True)),
+        ("lines", labelled(lines, True)),
         labelled(line),
     )
 
