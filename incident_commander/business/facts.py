@@ -53,6 +53,7 @@ class Facts:
             metrics show when it began. Such an incident has no time-to-detect figure.
         alerted_at: When the first alert began to fire.
         acknowledged_at: When a person first responded.
+        was_unpaged: Whether trial mode withheld a page before that, so that the time to respond means nothing.
         recovered_at: When the symptoms last ended, as `domain/times.py` defines it.
         recovery_unknown: Whether a person ended an alert, or closed the incident while alerts were firing.
         measuring_since: The wall-clock time at which the incident ended, until its impact has been measured. The
@@ -82,6 +83,7 @@ class Facts:
     is_test: bool = False
     alerted_at: datetime | None = None
     acknowledged_at: datetime | None = None
+    was_unpaged: bool = False
     recovered_at: datetime | None = None
     recovery_unknown: bool = False
     measuring_since: datetime | None = None
@@ -231,6 +233,8 @@ def _add(facts: Facts, event: Milestone) -> None:
             facts.alerted_at = facts.began_at
         case "alert.resolved" | "alert.expired" if not facts.practice:
             _alert_stopped(facts, event)
+        case "page.withheld":
+            facts.was_unpaged |= facts.acknowledged_at is None
         case "postmortem.written":
             facts.measuring_since = None
         case "incident.status_changed":

@@ -80,11 +80,10 @@ def _durations(incidents: Sequence[Facts], provenance: Provenance) -> dict[str, 
         )
 
     detected = [each.seconds_until(each.opened_at) for each in incidents if each.onset_known]
-    taken = [seconds_between(each.opened_at, each.acknowledged_at) for each in incidents if each.acknowledged_at]
+    paged = [each for each in incidents if not each.was_unpaged]
+    taken = [seconds_between(each.opened_at, each.acknowledged_at) for each in paged if each.acknowledged_at]
     ended = [(each, each.seconds_until(each.ended_at)) for each in incidents if each.ended_at and not each.handed_over]
-    waited = [
-        seconds_between(each.asked_at, each.answered_at) for each in incidents if each.asked_at and each.answered_at
-    ]
+    waited = [seconds_between(each.asked_at, each.answered_at) for each in paged if each.asked_at and each.answered_at]
     recovered = [seconds for each in incidents if each.is_outage and (seconds := each.recovery_seconds) is not None]
     return {
         "recovery": mean(

@@ -64,7 +64,7 @@ _BETWEEN = union_all(
     _of_kinds("alert.grouped", "alert.moved", "alert.acknowledged", "incident.taken", "order.accepted", payload=False),
     _of_kinds("alert.resolved", "alert.expired", where=_EVENT.actor == "ingest"),
     _of_kinds("alert.resolved", "alert.expired", payload=False, where=_EVENT.actor != "ingest"),
-    _of_kinds("postmortem.written", payload=False),
+    _of_kinds("postmortem.written", "page.withheld", payload=False),
     _of_kinds("predictions.made", "predictions.scored", where=_EVENT.clock == "simulated"),
     _of_kinds("model.finished", "cause.labelled", "label.withdrawn", where=_EVENT.clock == "wall"),
     _of_kinds("model.step", where=(_EVENT.clock == "wall") & _IS_MODEL_CALL),

@@ -46,6 +46,16 @@ def scored(outcomes: dict[float, str], happened: bool = False, basis: str = "") 
     ]
 
 
+def test_an_incident_that_paged_nobody_in_trial_mode_has_no_time_to_acknowledge() -> None:
+    found = live(
+        *incident("a", 0, None),
+        status("a", "escalated", 2),
+        event("a", "page.withheld", 2),
+        event("a", "incident.taken", 600),
+    )
+    assert (found["mtta"], found["time_to_person"]) == (None, None)
+
+
 def test_durations_and_counts_of_real_incidents() -> None:
     found = live(
         *incident("a", 0, 10, alerts=5),

@@ -9,6 +9,7 @@ from incident_commander.ingest import parse_generic
 from incident_commander.response.ending import how_it_ended
 from incident_commander.response.expiry import Expiry
 
+from ..trial_mode import set_trial_mode
 from .team import Team, team
 
 HOUR = 3600
@@ -134,3 +135,11 @@ async def test_closing_an_incident_ends_the_alerts_that_say_that_they_will_not_b
     async with team(tmp_path, PAGES, kind=Expiring) as shop:
         await shop.close(await shop.report({**SCRIPT, **told}))
         assert bool(await shop.after(1)) == fires
+
+
+async def test_in_trial_mode_an_alert_expires_unacknowledged_and_does_not_page_afterwards(tmp_path):
+    async with team(tmp_path, PAGES, kind=Expiring) as shop:
+        await set_trial_mode(shop.database, shop.now)
+        await shop.report(BACKUP)
+        assert await shop.after(HOUR) == ["Backup failed"]
+        assert await shop.after(4 * HOUR) == await shop.after(24 * HOUR) == shop.attempts == []

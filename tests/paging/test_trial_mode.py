@@ -1,15 +1,19 @@
 """In trial mode real alerts page nobody, incidents record who would have been paged, and paging resumes by itself."""
 
 from contextlib import asynccontextmanager
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
+from unittest.mock import Mock
 
 import pytest
 
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.paging.decisions.upcoming import upcoming_page
 from incident_commander.paging.trial_mode.switch import BadEnd, TrialModeSwitch
+from incident_commander.views.pages.reading import Pages
 from incident_commander.views.trial_mode import withheld_rows
 
+from ..api.operations import MockedOperations
+from ..trial_mode import set_trial_mode
 from .team import PEOPLE, team
 
 ROUTES = """
@@ -259,3 +263,12 @@ async def test_a_declaration_pages_although_a_real_alert_of_its_service_is_firin
         await shop.fire("Errors")
         assert told(await shop.fire("Outage", "high", source="declared") + await shop.wait(10)) == ["ana", "chat"]
         assert await shop.fire("Latency") == await shop.wait(60) == []
+
+
+async def test_a_visitor_who_must_sign_in_learns_only_that_paging_is_off_and_until_when(tmp_path):
+    async with team(tmp_path, ROUTES) as shop:
+        await set_trial_mode(shop.database, datetime.now(UTC))
+        pages = Pages(MockedOperations(shop.database), Mock())
+        shown = (await pages.bar(within=())).trial_mode
+        assert shown.headline.startswith("Trial mode is on: paging is off until")
+        assert (shown.by, (await pages.bar()).trial_mode.by) == ("", "Ada")

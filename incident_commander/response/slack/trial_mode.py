@@ -15,4 +15,4 @@ async def is_held_back(unit: Unit, incident: Incident | None, now: datetime) -> 
 
 def is_real(incident: Incident) -> bool:
     """Return whether an incident is neither a practice run nor declared by a person."""
-    return not incident.traits.simulated and DECLARED_SOURCE not in incident.sources
+    return incident.traits.world == "live" and DECLARED_SOURCE not in incident.sources
