@@ -1,5 +1,6 @@
 """Says what a person can do about an incident that the agents have left to them."""
 
+from ..domain.alert import DECLARED_SOURCE
 from ..domain.approval_options import is_about
 from ..domain.attempts import attempts
 from ..domain.base import Digest
@@ -16,6 +17,7 @@ LONGEST_SENTENCE = 500
 _MAX_STEP_CHARACTERS = 1200
 """A limit for absurd input only. A next step that is cut short cannot be followed."""
 _CHECK_THE_MODEL = "Check the model's evidence, and fix the cause if you agree with it."
+_CHECK_THE_DECLARATION = "Check recent deployments, and ask the person who declared the incident what they saw."
 _FIND_ANOTHER_FIX = "Check the evidence, and look for another fix."
 _NOT_SET_UP = (TRUST_RULE, "no-policy")
 """The rules that keep the agents from acting without saying anything against the action itself."""
@@ -32,7 +34,8 @@ def advice(record: IncidentRecord) -> str:
     # The usual advice for a cause is often the very action that has failed.
     was_cause_treated = failed and cause and cause.defect is None and cause.service == failed.target
     step = _FIND_ANOTHER_FIX if was_cause_treated else _next_look(diagnosis, record.model_opinion)
-    return text.paragraph(failure, step)
+    is_only_declared = record.incident.sources == (DECLARED_SOURCE,)
+    return text.paragraph(failure, _CHECK_THE_DECLARATION if is_only_declared and step == CHECK_THE_ALERT else step)
 
 
 def has_just_failed(record: IncidentRecord) -> bool:

@@ -63,7 +63,7 @@ async def test_the_dialog_suggests_services_and_says_who_would_be_paged(team):
     assert await preview(operations, "Ana", typed, None) == (True, "This pages dora.")
     assert (await preview(operations, "Ana", typed, ("checkout",))).sentence.startswith("Your role does not cover db-1")
     joining = await preview(operations, "Ana", typed | {"service": "checkout"}, None)
-    assert joining.sentence.endswith("and page nobody, because Ana has acknowledged that incident.")
+    assert joining.sentence.endswith("which Ana has acknowledged, nobody is paged.")
 
 
 @pytest.mark.parametrize("way", ["link", "page", "api"])

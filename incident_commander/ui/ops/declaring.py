@@ -109,7 +109,6 @@ def declare_dialog() -> rx.Component:
         field(
             "Service",
             "service",
-            wide=False,
             required=True,
             max_length=MAX_SERVICE_CHARACTERS,
             list=_SERVICES,

@@ -96,7 +96,7 @@ def _answers() -> rx.Component:
         ),
         rx.el.dl(
             rx.cond(
-                answers.declarations, fact("Declared by", rx.foreach(answers.declarations, lambda each: rx.el.p(each)))
+                answers.declarations, fact("Declared", rx.foreach(answers.declarations, lambda each: rx.el.p(each)))
             ),
             rx.cond(answers.firing != "", fact("Alerts", answers.firing)),
             rx.cond(LiveState.about.kind == "fix", fact("Risk", answers.what), fact("Root cause", _cause())),

@@ -2,6 +2,7 @@
 
 from pydantic import ValidationError
 
+from ...domain.alert import is_worse
 from ...domain.incident import IncidentStatus
 from ...ingest.declared import declared_alert
 from ...paging.decisions.outlook import Outlook, outlook_of_new
@@ -48,8 +49,8 @@ async def preview(operations: Operations, by: str, typed: dict[str, str], within
     outlook = outlook_of_new(alert, routing, silences, now)
     if not related or not outlook.pages:
         return outlook
-    joins = f"It may join the open incident “{related[0].title}”"
-    if holder := related[0].taken_by:
-        reason = f"{holder} has acknowledged that incident"
-        return Outlook(False, f"{outlook.sentence} {joins} and page nobody, because {reason}.")
-    return Outlook(True, f"{outlook.sentence} {joins}.")
+    title, holder = related[0].title, related[0].taken_by
+    if holder and not is_worse(asked.severity, related[0].severity):
+        joins = f"If it joins “{title}”, which {holder} has acknowledged, nobody is paged."
+        return Outlook(False, f"{outlook.sentence.removesuffix('.')} if it opens a new incident. {joins}")
+    return Outlook(True, f"{outlook.sentence} It may join the open incident “{title}”.")
