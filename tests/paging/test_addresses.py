@@ -93,7 +93,7 @@ async def test_an_unconnected_address_is_skipped_at_once_with_one_warning(shop):
     assert row.detail == (
         "Texts and calls to dee and eli are skipped, because Twilio is not connected. "
         "Emails to eli and fay are skipped, because no mail server is connected. dee and fay cannot be paged at all. "
-        "An admin can connect Twilio and a mail server on the On call page."
+        "An admin can connect what is missing on the On call page."
     )
     results = await shop.notifications.send_test("dee", "admin")
     assert [each.failure for each in results] == ["Twilio is not connected"] * 2

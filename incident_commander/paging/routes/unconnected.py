@@ -11,6 +11,7 @@ NOT_CONNECTED: Mapping[Method, str] = {
     "call": "Twilio is not connected",
     "email": "no mail server is connected",
 }
+ADVICE = "An admin can connect what is missing on the On call page."
 MAX_NAMED = 3
 _MESSAGES: Mapping[Method, str] = {"sms": "texts", "call": "calls", "email": "emails"}
 
@@ -23,7 +24,7 @@ def unconnected_warning(directory: Directory) -> str:
     sentences = [_skipped(affected, reason) for reason in dict.fromkeys(NOT_CONNECTED.values())]
     if lost := [each.name for each in affected if not each.is_reachable]:
         sentences.append(f"{some_people(lost)} cannot be paged at all.")
-    return " ".join((*filter(None, sentences), "An admin can connect Twilio and a mail server on the On call page."))
+    return " ".join((*filter(None, sentences), ADVICE))
 
 
 def some_people(names: Sequence[str]) -> str:

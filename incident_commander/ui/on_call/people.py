@@ -68,11 +68,11 @@ def _recipient(row: RecipientRow, kind: str) -> rx.Component:
         rx.el.div(
             rx.el.strong(row.name),
             muted(row.services),
-            rx.cond(row.addresses, rx.el.ul(rx.foreach(row.addresses, _address), class_name="addresses")),
             rx.cond(row.problem != "", rx.el.p(row.problem, class_name="problem")),
         ),
         edit_button("Edit", kind, row.name),
         rx.cond(may("respond"), rx.el.form(hidden("name", row.name), send, on_submit=OnCallState.send_test)),
+        rx.cond(row.addresses, rx.el.ul(rx.foreach(row.addresses, _address), class_name="addresses")),
         rx.el.div(rx.el.div(results, role="status"), outcome(control), class_name="test-results"),
         rx.cond(row.calendar_url != "", calendar(row.calendar_url)),
         data_recipient=row.name,

@@ -14,6 +14,7 @@ from ...paging.routes.preview import escalations
 from ...paging.routes.reloading import RETURNED
 from ...paging.routes.routing import Routing
 from ...paging.routes.stored import can_undo, stored_revision
+from ...paging.routes.unconnected import ADVICE
 from ...paging.tested_addresses import TestedAddresses, read_tested
 from ...views.local_times import local_text
 from ...views.on_call.addresses import address_rows, provider_rows
@@ -74,7 +75,7 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         "revision": revision,
         "export_url": f"{server}/api/on-call/routes/export",
         "first_fields": START_FIELDS if may_edit and not found.has_routes else [],
-        "unconnected": found.unconnected,
+        "unconnected": found.unconnected.removesuffix(f" {ADVICE}") if rights.has("administer") else found.unconnected,
         **_providers(operations, rights),
         "routes_problem": found.routes_problem,
         "routes_returned": found.routes_problem == RETURNED,

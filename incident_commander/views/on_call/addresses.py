@@ -9,7 +9,6 @@ from ...paging.personal.connecting import provider_templates
 from ...paging.personal.providers import METHODS, MailServer, Provider, TwilioAccount
 from ...paging.personal.templates import Template, senders_of
 from ...paging.routes.directory import Directory, PagedAddress, Recipient
-from ...paging.routes.unconnected import NOT_CONNECTED
 from ...paging.tested_addresses import LastTest, TestedAddresses
 
 METHOD_LABELS: Mapping[Method, str] = {"sms": "Text", "call": "Call", "email": "Email"}
@@ -74,13 +73,13 @@ def provider_rows(templates: Mapping[str, Template], directory: Directory) -> li
 
 
 def _address_row(paged: PagedAddress, tested: TestedAddresses, *, is_admin: bool) -> AddressRow:
-    method, label = paged.address.method, METHOD_LABELS[paged.address.method]
+    label = METHOD_LABELS[paged.address.method]
     if paged.is_personal:
         label += " (from their account)"
     elif is_admin:
         label += f" {paged.address.recipient}"
     if not paged.is_connected:
-        return AddressRow(label=label, status=f"Skipped, because {NOT_CONNECTED[method]}", state="skipped")
+        return AddressRow(label=label, status="Not connected", state="skipped")
     result = tested.last_test(paged.address)
     return AddressRow(label=label, status=_RESULTS[result], state=result)
 

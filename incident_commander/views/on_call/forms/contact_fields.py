@@ -52,7 +52,7 @@ class ContactFields:
             FormField(name="url", label=url_label, example=URL_EXAMPLE, wide=True),
             select("order", ORDER_LABEL, order, [*ORDER_CHOICES, (CUSTOM, "Choose the times")], wide=True),
             *(_time_field(method, label, times[method], "Never") for method, label in METHOD_LABELS.items()),
-            _time_field("url", "New channel URL", 0),
+            _time_field("url", "New URL", 0),
             *(_time_field(str(place), f"Channel {place}", self._entries[index][1]) for place, index in self._listed()),
             *(removal_field(place, *self._entries[index]) for place, index in self._listed()),
         ]

@@ -28,7 +28,7 @@ ORDERS: Mapping[str, Order] = {
     "no-call": Order("Push and a text at once, and no call", {"email": 0, "sms": 0, "call": None}),
 }
 ORDER_CHOICES = [(key, order.label) for key, order in ORDERS.items()]
-ORDER_LABEL = "Order of pages (email and channel URLs come first)"
+ORDER_LABEL = "Order of pages (by default, email is sent at once)"
 _DECIMALS = 6
 
 
