@@ -51,6 +51,7 @@ from .services import ApiServices
 from .slack import slack_router
 from .sns import sns_router
 from .trial_mode import trial_mode_router
+from .twilio import twilio_router
 from .usage import usage_router
 from .wrong_paths import NearMisses
 
@@ -118,6 +119,7 @@ def build_api(services: ApiServices) -> FastAPI:
         app.include_router(notify_router(services.notifications))
         app.include_router(trial_mode_router(TrialModeSwitch(services.database, services.notifications)))
         app.include_router(acknowledge_router(services, services.notifications, permission))
+        app.include_router(twilio_router(services.database, services.notifications))
     if services.manual is not None:
         app.include_router(manual_router(services, services.manual))
     if services.overrides is not None and services.notifications is not None:

@@ -17,6 +17,8 @@ EventKind = Literal[
     "incident.taken",
     "incident.released",
     "incident.handed_over",
+    "page.missed",
+    "page.escalated",
     "incident.noted",
     "incident.edited",
     "incident.snoozed",

@@ -11,19 +11,29 @@ from .responders import ESCALATION_PREFIX
 Phase = Literal["investigating", "needs_person", "needs_approval", "acting", "fixed", "over"]
 """The phase of an incident as it is presented in notifications."""
 
+PageOutcome = Literal["", "undelivered", "unanswered", "escalated"]
+"""What became of a page after its channel had accepted it. It is empty if nothing was reported."""
+
 
 class QueuedPage(Value):
     """A page sent to one channel at one step of an escalation. The page stays in the outbox until it is delivered.
 
     Attributes:
         step: The step number, starting at 0. The count continues when the escalation chain repeats.
-        failed_at: When the first delivery attempt failed.
+        failed_at: When the first delivery attempt failed, or when the page was reported as undelivered.
+        outcome: Any outcome can only make later pages due sooner, because `delivered_at` keeps its value.
     """
 
     step: int
     channel: str
     delivered_at: UtcDatetime | None = None
     failed_at: UtcDatetime | None = None
+    outcome: PageOutcome = Field(default="", exclude_if=lambda outcome: not outcome)
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the channel has not accepted the page, or has reported that it was not delivered."""
+        return self.outcome == "undelivered" or bool(self.failed_at and not self.delivered_at)
 
 
 class Escalation(Value):
@@ -151,6 +161,7 @@ class Notification(Value):
         recorded: How often the message has been recorded on the timeline.
         round: For a page, the number of completed passes through the escalation chain.
         despite_trial_mode: Whether the message is also sent in trial mode, because no real alert or risk caused it.
+        seen: For a page, the sequence number of the incident's last event when the page was written.
     """
 
     incident_id: IncidentId
@@ -170,3 +181,4 @@ class Notification(Value):
     recorded: int = 0
     round: int = 0
     despite_trial_mode: bool = Field(default=False, exclude_if=lambda despite: not despite)
+    seen: int = Field(default=0, exclude_if=lambda sequence: not sequence)

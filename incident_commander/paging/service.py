@@ -18,6 +18,7 @@ from .delivery.publishing import of_installation, publish
 from .health import delivery_problem, notification_rows, oldest_page_at, trial_mode_rows
 from .links import Links
 from .on_call.roster import REFRESH_SECONDS
+from .replies.sent_pages import SentPages
 from .routes.reloading import Reloader, difference_from_leader
 from .routes.routing import RouteCriteria, Routing, first_channels
 from .routes.routing_file import Route
@@ -64,9 +65,12 @@ class Notifications:
         self.routing = routing
         self.page = page
         self.links = Links(database.seal, api or page.removesuffix("/ops"))
+        self.sent_pages = SentPages(database, api or page.removesuffix("/ops"))
         self.message_text = message_text or MessageText()
         self.watcher = Watcher(database, routing, page, lambda: self.courier.wake(), pause_seconds, self.message_text)
-        self.courier: Courier = Courier(database, routing, page, self.links, self.watcher.wake, together)
+        self.courier: Courier = Courier(
+            database, routing, page, self.links, self.sent_pages, self.watcher.wake, together
+        )
         self._reloader = Reloader(database, routing, routes_file)
         self.has_routes_file = routes_file is not None
         self._running_since: float | None = None
@@ -96,6 +100,7 @@ class Notifications:
     async def _run(self) -> None:
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self.courier.run())
+            tasks.create_task(self.sent_pages.keep_pruning())
             if (on_call := self.routing.on_call) is not None:
                 await asyncio.wait([tasks.create_task(on_call.refresh())], timeout=SCHEDULES_WAIT_SECONDS)
                 tasks.create_task(on_call.run())
@@ -150,7 +155,7 @@ class Notifications:
     async def send_test(self, name: str, by: str) -> tuple[Tested, ...]:
         """Send a test page to a person, a channel or a schedule, and record the result. Raises UnknownRecipient."""
         now = self._database.now()
-        results = await send_test(self.routing, name, by, now)
+        results = await send_test(self.routing, name, by, now, self.sent_pages)
         sent = of_installation(SUBJECT, f"{by} sent a test page to {name}.", "critical", (), now)
         taken = tuple(each.channel for each in results if not each.failure)
         async with self._database.write(urgent=True) as unit:

@@ -10,6 +10,7 @@ from weakref import WeakKeyDictionary
 from ..domain.base import Value
 from ..domain.texts.toml_text import nearest
 from .channels import Channel, Message
+from .replies.sent_pages import SentPages
 from .routes.routing import Recipient, Routing
 from .routes.unconnected import NOT_CONNECTED
 
@@ -44,10 +45,15 @@ class Tested(Value):
     failure: str = ""
 
 
-async def send_test(routing: Routing, name: str, by: str, now: datetime) -> tuple[Tested, ...]:
+async def send_test(
+    routing: Routing, name: str, by: str, now: datetime, sent_pages: SentPages | None = None
+) -> tuple[Tested, ...]:
     """Send a critical-priority test notification to every channel of a person, a shared channel or a schedule.
 
     An address whose service is not connected is reported as a failure.
+
+    Args:
+        sent_pages: If given, a person can try answering the page that they get through Twilio.
 
     Raises:
         UnknownRecipient: The name is not in the routes file, or nobody is on call for that schedule.
@@ -57,7 +63,11 @@ async def send_test(routing: Routing, name: str, by: str, now: datetime) -> tupl
     count_test(_tested_at, [routing.channels[each] for each in names], name, now)
     body = f"{by} sent this page to test that Incident Commander can reach {name}. You do not need to do anything."
     message = Message(SUBJECT, body, "critical")
-    failures = await asyncio.gather(*(routing.channels[each].send(message) for each in names))
+
+    async def send(channel: Channel) -> str:
+        return await channel.send(await sent_pages.answerable_test(channel, message) if sent_pages else message)
+
+    failures = await asyncio.gather(*(send(routing.channels[each]) for each in names))
     return (*(Tested(channel=each, failure=failure) for each, failure in zip(names, failures, strict=True)), *skipped)
 
 

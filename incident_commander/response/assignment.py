@@ -53,26 +53,44 @@ async def take(
         NotPossible: The incident has ended.
     """
     async with database.write(urgent=True) as unit:
-        incident, events = await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id)
-        is_assigned = by != operator and not via_pagerduty
-        if not is_assigned and incident.ended_at is None:
-            await _answer_requests(unit, incident_id, share, by)
-            if share.only_answers:
-                return
-        holder = share.holder if share.scope else incident.taken_by
-        if holder == by and (incident.ended_at is not None or _is_all_seen(events)):
+        await take_in(
+            database, unit, incident_id, by, operator, reason, seen=seen, share=share, via_pagerduty=via_pagerduty
+        )
+
+
+async def take_in(
+    database: Database,
+    unit: Unit,
+    incident_id: IncidentId,
+    by: str,
+    operator: str,
+    reason: str,
+    *,
+    seen: int | None,
+    share: Share,
+    via_pagerduty: bool = False,
+) -> None:
+    """Record an acknowledgement like `take`, in the caller's transaction."""
+    incident, events = await unit.incidents.get(incident_id), await unit.ledger.of_incident(incident_id)
+    is_assigned = by != operator and not via_pagerduty
+    if not is_assigned and incident.ended_at is None:
+        await _answer_requests(unit, incident_id, share, by)
+        if share.only_answers:
             return
-        if incident.status in ("resolved", "closed"):
-            raise NotPossible(f"incident {incident_id!r} is {incident.status}, so it cannot be acknowledged")
-        payload: JsonObject = {"by": by, "reason": reason, **_scope(share)}
-        payload |= CodedReason(via_pagerduty=via_pagerduty).fields()
-        if seen is not None:
-            payload["seen"] = seen
-        if is_assigned:
-            payload["assigned"] = True
-        if silences := [each for each in await active_silences(unit, database.now()) if each.applies_to(incident)]:
-            payload["silences"] = [each.model_dump(mode="json") for each in silences]
-        await _record(database, unit, incident, events, "incident.taken", operator, payload, "" if share.others else by)
+    holder = share.holder if share.scope else incident.taken_by
+    if holder == by and (incident.ended_at is not None or _is_all_seen(events)):
+        return
+    if incident.status in ("resolved", "closed"):
+        raise NotPossible(f"incident {incident_id!r} is {incident.status}, so it cannot be acknowledged")
+    payload: JsonObject = {"by": by, "reason": reason, **_scope(share)}
+    payload |= CodedReason(via_pagerduty=via_pagerduty).fields()
+    if seen is not None:
+        payload["seen"] = seen
+    if is_assigned:
+        payload["assigned"] = True
+    if silences := [each for each in await active_silences(unit, database.now()) if each.applies_to(incident)]:
+        payload["silences"] = [each.model_dump(mode="json") for each in silences]
+    await _record(database, unit, incident, events, "incident.taken", operator, payload, "" if share.others else by)
 
 
 async def acknowledge(

@@ -61,6 +61,11 @@ def receiver_of(channel):
     return re.search(r"://([\w-]+)|(pagerduty|pover|SMS)", channel.split(": ")[-1]).group(0).removeprefix("://")
 
 
+def phone_of(channel):
+    """Return `ana` for her text messages through Twilio, and `ana call` for her calls."""
+    return channel.name.split(": ")[0] + (" call" if channel.twilio.is_call else "")
+
+
 class Team:
     """Every action ends with all due messages sent, and returns them as `ana: CRITICAL, needs you`."""
 
@@ -92,7 +97,7 @@ class Team:
         )
 
     async def send(self, channel, message):
-        to = receiver_of(channel.name)
+        to = phone_of(channel) if getattr(channel, "twilio", None) else receiver_of(channel.name)
         self.attempts.append(Attempt(self.now, to, message, to in self.down))
         return "it is down" if to in self.down else ""
 

@@ -26,6 +26,7 @@ from ...paging.channels.probes import Probed
 from ...paging.health import NAME, notification_rows, trial_mode_rows
 from ...paging.on_call.overrides import load_overrides
 from ...paging.personal.service import PersonalChannels
+from ...paging.replies.health import replies_row
 from ...paging.routes.reloading import difference_from_leader, returned_routes_warning
 from ...paging.routes.renamed import renamed_services
 from ...paging.routes.routing import Routing
@@ -64,6 +65,8 @@ def notifications(
         others.append(HealthRow(name="routes", state="degraded", detail=stored.routes_difference))
     if renamed := renamed_services(routing, stored.alerts, utc_now()):
         others.append(HealthRow(name="service names", state="degraded", detail=" ".join(renamed)))
+    if replies := replies_row(settings, routing):
+        others.append(replies)
     if not test or not routing.channels:
         return (first, *others)
     channels = routing.channels if test == "deliver" else _to_probe(routing)

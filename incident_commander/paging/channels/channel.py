@@ -21,6 +21,7 @@ from .message import COMMAND, LINK, NO_COMMAND, fits, fitted
 from .message import Message as Message
 from .observed_plugins import observe
 from .probes import Probed, probe
+from .twilio import TwilioLine, line_of
 
 TIMEOUT_SECONDS = 10.0
 """The timeout for sending to a channel, after which the message counts as undelivered."""
@@ -82,10 +83,13 @@ class Channel:
     Attributes:
         person: The person who owns the channel, or an empty string for a shared channel.
         is_later_contact: Whether the channel is used only if the person does not respond on their first channels.
+        twilio: The account and the recipients of a Twilio channel, or None for any other channel.
 
     Raises:
         BadChannel: Apprise does not support the URL.
     """
+
+    twilio: TwilioLine | None = None
 
     def __init__(self, url: str, number: int = 1, timeout_seconds: float = TIMEOUT_SECONDS) -> None:
         silence_apprise()
@@ -101,6 +105,7 @@ class Channel:
         # Apprise's own few threads are shared by all channels, so channels that hang would hold up the others.
         self._threads = ThreadPoolExecutor(_THREADS, "notify")
         self._plugin = plain[0]
+        self.twilio = line_of(self._plugin)
         # Apprise's own conversion to Markdown would put backslashes into links.
         self._takes_markdown = self._plugin.resolve_format(NotifyFormat.TEXT) == NotifyFormat.MARKDOWN
         self._shows_markdown = self._takes_markdown or self._schema in _SHOWS_MARKDOWN
@@ -141,6 +146,9 @@ class Channel:
         fields = {}
         if isinstance(self._plugin, NotifyPushover) and self.repeats(message):
             fields["tags"] = pushover_tag(self._plugin, message)
+        if self.twilio and message.prompt:
+            # The fields replace Apprise's text. It gets a short one, which it does not split into several requests.
+            fields, message = self.twilio.fields(message, message.prompt), Message("", "Page", message.severity)
         send = partial(observed, partial(self._send, message), fields)
         try:
             async with asyncio.timeout(self._timeout_seconds):

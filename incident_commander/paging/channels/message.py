@@ -37,6 +37,23 @@ _COMMAND_LINE = re.compile(f"^{COMMAND}.*", re.MULTILINE)
 
 
 @dataclass(frozen=True, slots=True)
+class Prompt:
+    """What a text message or a call needs so that its recipient can answer it.
+
+    Attributes:
+        code: The code that a reply must contain. It is empty for a call.
+        subjects: The subjects of the incidents to which an answer applies.
+        unnamed: The number of further incidents for which the page has no room.
+    """
+
+    code: str
+    subjects: tuple[str, ...]
+    unnamed: int
+    keys_url: str
+    report_url: str
+
+
+@dataclass(frozen=True, slots=True)
 class Message:
     """A message to a channel.
 
@@ -48,6 +65,7 @@ class Message:
         footer: The line with the acknowledgement link. It is placed before the first line that has another link, and is
             preserved when the body is shortened.
         link: The most important URL, for channels that have room only for the subject and a link.
+        prompt: Set if the message is a page that can be answered through Twilio.
     """
 
     subject: str
@@ -59,6 +77,7 @@ class Message:
     acknowledging: bool = False
     footer: str = ""
     link: str = ""
+    prompt: Prompt | None = None
 
 
 def fitted(message: Message, service: NotifyBase) -> tuple[str, str]:
@@ -76,7 +95,7 @@ def fitted(message: Message, service: NotifyBase) -> tuple[str, str]:
     if service.overflow_mode == OverflowMode.SPLIT and _most_bytes(service) is None:
         return title, whole
     if service.body_maxlen <= SMS_CHARACTERS:
-        line = _cut(message.subject, max(_SHORTEST_SUBJECT, service.body_maxlen - len(message.link) - 1))
+        line = cut(message.subject, max(_SHORTEST_SUBJECT, service.body_maxlen - len(message.link) - 1))
         return "", f"{line}\n{message.link}".strip()
     return title, _shortened(message, lambda body: _has_room(service, title, body))
 
@@ -110,7 +129,7 @@ def _is_call(service: NotifyBase) -> bool:
 
 
 def _title(message: Message, service: NotifyBase) -> str:
-    return _cut(message.subject, service.title_maxlen or service.body_maxlen)
+    return cut(message.subject, service.title_maxlen or service.body_maxlen)
 
 
 def _whole(message: Message) -> str:
@@ -135,7 +154,8 @@ def _shortened(message: Message, has_room: Callable[[str], bool]) -> str:
     return shown(bisect_left(range(1, len(body)), True, key=lambda length: not has_room(shown(length))))
 
 
-def _cut(text: str, most: int) -> str:
+def cut(text: str, most: int) -> str:
+    """Shorten a text to at most `most` characters. A link is either whole or left out."""
     return text if len(text) <= most else f"{_start(text, most - 3)}..."
 
 

@@ -110,6 +110,7 @@ async def prepare(
         opinion = history.model_opinion(may_be_firing=not record.has_ended_by_itself)
         addressed = with_model_text(addressed, opinion, incident, routing, may_quote=may_quote_model)
         notifications = await written(unit, record, addressed, ops, now, opinion)
+    notifications = [_with_seen(each, history) for each in notifications]
     deadline = min((at for at in (paging.look_again_at, update.look_again_at) if at), default=None)
     found = Dispatch(
         incident, paging, before, _known(update, paging, addressed, routing), title, deadline, notifications
@@ -131,6 +132,12 @@ def _with_responders(
 def _aware(known: NotifiedState | None, incident: Incident, paging: PagingPlan) -> NotifiedState | None:
     """Return what counts as known. In trial mode, the services that real alerts add to an incident are no news."""
     return known.updated({"services": incident.services}) if known and paging.in_trial_mode else known
+
+
+def _with_seen(notification: Notification, history: History) -> Notification:
+    """Note in a page which events it knows of, because a reply must not acknowledge later ones."""
+    is_page = any(each.pages for each in notification.deliveries)
+    return notification.updated({"seen": history.sequence}) if is_page else notification
 
 
 def _with_conclusion(

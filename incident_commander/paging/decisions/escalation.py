@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from itertools import count
 
-from ...domain.notification import QueuedPage
-from ..routes.routing import Chain, Recipient, Step
+from ...domain.notification import PageOutcome, QueuedPage
+from ..routes.routing import Chain, Contact, Recipient, Step
 
 CLOCK_TOLERANCE = timedelta(seconds=30)
 """The tolerance for detecting that the system clock was set back.
@@ -100,6 +100,9 @@ def _round_due_at(
     """Return when the chain starts again, or None if it does not repeat or the current round is not finished."""
     rounds = chain.rounds if urgent else 1
     repeats = rounds is None or completed_rounds < rounds
+    last_step = max((each.step for each in progress.owed), default=0)
+    if repeats and any(page.outcome == "escalated" and page.step == last_step for page in pages):
+        return progress.now
     if not repeats or progress.next_at is not None:
         return None
     return _next_round_at(progress, pages, wait)
@@ -131,7 +134,7 @@ def _next_step_at(
 ) -> datetime | None:
     """Return when the step after this one is due, or None if that is not known yet."""
     groups = _decisive(step)
-    if any(_failed(group, sent) for group in groups):
+    if any(_failed(group, sent) for group in groups) or _is_given_up(step, sent):
         return now
     delivered = _delivered_at((channel for group in groups for channel in group), sent)
     if delivered is None:
@@ -147,17 +150,40 @@ def _contact(
     """Add a page to `found` for each of a recipient's contact methods that is due.
 
     A contact method becomes due when the previous method has failed. For an urgent alert, it also becomes due a set
-    time after the previous page was delivered.
+    time after the previous page was delivered, or as soon as that page is reported as missed. A person who has asked
+    to escalate gets no further pages in this step.
     """
     before: tuple[str, ...] = ()
+    has_escalated = "escalated" in _outcomes(recipient.channels, sent)
     for number, contact in enumerate(recipient.contacts):
-        if before and not any(channel in sent for channel in contact.channels):
-            delivered = _delivered_at(before, sent)
-            has_waited = urgent and delivered is not None and found.has_come(delivered + contact.after, contact.after)
-            if not has_waited and not _failed(before, sent):
-                return
+        is_waiting = before and not any(channel in sent for channel in contact.channels)
+        if is_waiting and (has_escalated or not _is_due(found, contact, before, sent, urgent=urgent)):
+            return
         found.owed += (ChannelToPage(step, number, channel) for channel in contact.channels)
         before = contact.channels
+
+
+def _is_due(
+    found: ChainProgress, contact: Contact, before: Sequence[str], sent: Mapping[str, QueuedPage], *, urgent: bool
+) -> bool:
+    """Return whether a contact method is due, given the channels of the previous one."""
+    if _failed(before, sent) or (urgent and _outcomes(before, sent)):
+        return True
+    delivered = _delivered_at(before, sent)
+    return urgent and delivered is not None and found.has_come(delivered + contact.after, contact.after)
+
+
+def _is_given_up(step: Step, sent: Mapping[str, QueuedPage]) -> bool:
+    """Return whether somebody has asked to escalate, or everybody in a step has missed their last contact method."""
+    people = [each for each in step if each.is_person]
+    if "escalated" in _outcomes((channel for each in people for channel in each.channels), sent):
+        return True
+    last = [channel for each in people for channel in each.contacts[-1].channels]
+    return bool(_outcomes(last, sent)) and _failed(last, sent)
+
+
+def _outcomes(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> set[PageOutcome]:
+    return {sent[name].outcome for name in channels if name in sent and sent[name].outcome}
 
 
 def _decisive(step: Step) -> list[list[str]]:
@@ -189,5 +215,5 @@ def _delivered_at(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> da
 
 
 def _failed(channels: Iterable[str], sent: Mapping[str, QueuedPage]) -> bool:
-    """Return whether every channel was tried and none accepted the page."""
-    return all(name in sent and sent[name].failed_at and not sent[name].delivered_at for name in channels)
+    """Return whether every channel was tried and each has refused the page or has reported it as missed."""
+    return all(name in sent and (sent[name].has_failed or sent[name].outcome) for name in channels)

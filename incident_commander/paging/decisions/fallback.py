@@ -41,7 +41,7 @@ def unreachable_at(
         return now
     own = [each for each in pages if each.channel in needed]
     failed = {each.channel: each.failed_at for each in own if each.failed_at}
-    if needed != failed.keys() or any(each.delivered_at for each in own):
+    if needed != failed.keys() or any(each.delivered_at and not each.has_failed for each in own):
         return None
     last = max(failed.values())
     return last + RETRIES_FIRST if last <= now else now  # the clock may have been set back

@@ -27,6 +27,7 @@ KINDS: tuple[EventKind, ...] = (
     "incident.snoozed", "alert.grouped", "alert.resent", "alert.resolved", "alert.expired", "alert.moved",
     "alert.acknowledged", "diagnosis.made", "approval.requested", "action.requested", "update.published",
     "incident.handed_over", "model.finished", "cause.labelled", "label.withdrawn", *RESPONDER_EVENTS,
+    "page.missed", "page.escalated",
 )  # fmt: skip
 """The kinds of events that a history is built from."""
 
@@ -58,6 +59,7 @@ class History:
         last_firing: The conditions that were firing just before the last alert ended.
         snoozed: The conditions that were firing when the incident was last snoozed.
         asked_at: The time since which a person has been needed.
+        restarted: The sequence number of the last event that ended the incident or withdrew an acknowledgement.
         returned_at: When the incident was last reopened.
         cause_key: Identifies the `cause`, or else the `place`, whatever its wording.
         plan: The plan of the newest approval request, or the model's proposal that this request joins.
@@ -75,7 +77,9 @@ class History:
     ended_since_snooze: bool = False
     asked_at: datetime | None = None
     returned_at: datetime | None = None
+    restarted: int = 0
     closed_by_person: bool = False
+    was_merged: bool = False
     is_acting: bool = False
     diagnosed_at: datetime | None = None
     cause: str = ""
@@ -138,6 +142,7 @@ class History:
                 self._acknowledge(str(payload.get("by", ACKNOWLEDGER)), fact)
             case "incident.released" if fact.actor != PAGER:
                 self.responsibility.release(fact.actor)
+                self.restarted = fact.sequence
             case "incident.handed_over":
                 self.responsibility.hand_over(_handover(fact))
             case kind if kind in RESPONDER_EVENTS:
@@ -246,6 +251,7 @@ class History:
             self.ended, self.ended_since_snooze = [], True
             self.responsibility.end()
             self.requests.clear()
+            self.restarted, self.was_merged = fact.sequence, code == "merged"
             if self.closed_by_person:
                 self.responsibility.attended[None] = fact.sequence
             if until := fact.payload.get("silenced_until"):

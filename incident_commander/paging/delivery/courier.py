@@ -21,6 +21,7 @@ from ...store.upkeep.outage import despite_outages
 from ..channels import Channel
 from ..channels.answers import Refusal
 from ..links import Links
+from ..replies.sent_pages import SentPages
 from ..routes.routing import RouteCriteria, Routing
 from ..trial_mode.queued import is_held, withdraw_held
 from .attempts import FIRST_RETRY, is_dealt_with, note_pages, note_repeating, record_attempt, withdraw
@@ -73,6 +74,7 @@ class Courier:
         routing: Routing,
         ops: str,
         links: Links,
+        sent_pages: SentPages,
         paged: Callable[[Iterable[IncidentId]], None],
         together: timedelta = TOGETHER,
     ) -> None:
@@ -80,6 +82,7 @@ class Courier:
         self._routing = routing
         self._ops = ops
         self._links = links
+        self._sent_pages = sent_pages
         self._paged = paged
         self._together = together
         self._changed = asyncio.Event()
@@ -203,6 +206,8 @@ class Courier:
         incidents, was_refused = len(parts_of(batch)), waiting[max(batch)][1].refused
         # A service may have objected to the text or to its size, so the retry has only the subject and the links.
         message = write([_brief(each) if was_refused else each for each in batch.values()])
+        if not was_refused:  # Twilio may have objected to the callback URL
+            message = await self._sent_pages.answerable(channel, message, tuple(batch.values()))
         failure = await channel.send(message)
         now = self._database.now()
         pace.note(failure, incidents, began_at, now, was_refused=was_refused)

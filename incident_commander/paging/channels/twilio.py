@@ -1,0 +1,112 @@
+"""Adds what Apprise lacks to a Twilio channel: pages that can be answered, and the signature of Twilio's requests."""
+
+import hmac
+from base64 import b64encode
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from itertools import accumulate
+from urllib.parse import urlsplit
+from xml.sax.saxutils import escape, quoteattr
+
+from apprise import NotifyBase
+from apprise.plugins.twilio import NotifyTwilio, TwilioMessageMode
+
+from ...domain.texts.wording import counted, one_line
+from .message import Message, Prompt, cut
+
+ACKNOWLEDGE_KEY, ESCALATE_KEY = "1", "3"
+"""The keys are not next to each other, so that a sleepy thumb does not press the wrong one."""
+MAX_SUBJECT_CHARACTERS = 120
+MAX_NAMED_INCIDENTS = 10
+MAX_TEXT_CHARACTERS = 160
+"""The room for subjects in a text message. With the link and the instruction, it usually takes two SMS segments."""
+MAX_SPOKEN_CHARACTERS = 2500
+"""The room for subjects in a call. Twilio accepts 4,000 characters of TwiML."""
+RING_SECONDS = 40
+KEY_WAIT_SECONDS = 8
+_KEYS = f"Press {ACKNOWLEDGE_KEY} to acknowledge, or {ESCALATE_KEY} to escalate."
+
+
+@dataclass(frozen=True, slots=True)
+class TwilioAccount:
+    """A Twilio account, with the auth token that signs its requests."""
+
+    sid: str
+    token: str = field(repr=False)
+
+    def has_signed(self, url: str, fields: Iterable[tuple[str, str]], signature: str) -> bool:
+        """Return whether `signature` is this account's signature of a form that was posted to `url`.
+
+        Like Twilio's own library, this accepts a signature of the URL with or without its port.
+        """
+        parts, form = urlsplit(url), "".join(name + value for name, value in sorted(set(fields)))
+        address = parts.netloc.rpartition("@")[2]
+        host = address.rpartition(":")[0] if parts.port else address
+        port = parts.port or (443 if parts.scheme == "https" else 80)
+        urls = (parts._replace(netloc=netloc).geturl() for netloc in (host, f"{host}:{port}"))
+        expected = (b64encode(hmac.digest(self.token.encode(), (each + form).encode(), "sha1")) for each in urls)
+        return any(hmac.compare_digest(each, signature.encode()) for each in expected)
+
+
+@dataclass(frozen=True, slots=True)
+class TwilioLine:
+    """The account and the recipients of a `twilio://` URL.
+
+    Attributes:
+        account: None if the URL has an API key, because Twilio signs its requests with the account's auth token.
+        numbers: The recipients as Twilio writes them, such as `+14155550123` or `whatsapp:+14155550123`.
+    """
+
+    account: TwilioAccount | None
+    numbers: tuple[str, ...]
+    is_call: bool
+
+    def named(self, subjects: Sequence[str]) -> tuple[str, ...]:
+        """Return the first subjects of a page, shortened, for which a text or a call has room."""
+        short = [cut(one_line(each), MAX_SUBJECT_CHARACTERS) for each in subjects[:MAX_NAMED_INCIDENTS]]
+        room = MAX_SPOKEN_CHARACTERS if self.is_call else MAX_TEXT_CHARACTERS
+        lengths = accumulate(len(escape(each) if self.is_call else each) for each in short)
+        return tuple(each for each, length in zip(short, lengths, strict=True) if length <= room)
+
+    def fields(self, message: Message, prompt: Prompt) -> dict[str, str]:
+        """Return the form fields of the request that sends a page which can be answered."""
+        lines = list(prompt.subjects)
+        if prompt.unnamed:
+            lines.append(f"Your answer will not apply to {counted(prompt.unnamed, 'other incident')}.")
+        if self.is_call:
+            twiml = ask_for_key(prompt.keys_url, "This is Incident Commander", *lines)
+            return {"Twiml": twiml, "Timeout": str(RING_SECONDS), "StatusCallback": prompt.report_url}
+        lines += (message.link, f"Reply {prompt.code} to acknowledge or ESC {prompt.code} to escalate.")
+        return {"Body": "\n".join(filter(None, lines)), "StatusCallback": prompt.report_url}
+
+
+def line_of(service: NotifyBase) -> TwilioLine | None:
+    """Return the account and the recipients of an Apprise plugin, or None if it is not the one for Twilio."""
+    if not isinstance(service, NotifyTwilio):
+        return None
+    account = None if service.apikey else TwilioAccount(service.account_sid, service.auth_token)
+    numbers = (number if mode == TwilioMessageMode.TEXT else f"whatsapp:{number}" for mode, number in service.targets)
+    return TwilioLine(account, tuple(numbers), is_call=service.method == "call")
+
+
+def ask_for_key(keys_url: str, *sentences: str) -> str:
+    """Return the TwiML that reads sentences twice and waits for a key. Without a key, the call ends."""
+    words = " ".join((*(f"{each.rstrip('.')}." for each in sentences), _KEYS))
+    options = f'action={quoteattr(keys_url)} numDigits="1" finishOnKey="" timeout="{KEY_WAIT_SECONDS}"'
+    gather = f'<Gather {options}><Say loop="2">{_as_text(words)}</Say></Gather>'
+    return f"<Response>{gather}<Say>This page has not been acknowledged. Goodbye.</Say></Response>"
+
+
+def say(words: str) -> str:
+    """Return the TwiML that says something and ends the call."""
+    return f"<Response><Say>{_as_text(words)}</Say></Response>"
+
+
+def text_back(words: str) -> str:
+    """Return the TwiML that answers a text message, or that sends nothing if `words` is empty."""
+    return f"<Response><Message>{_as_text(words)}</Message></Response>" if words else "<Response/>"
+
+
+def _as_text(words: str) -> str:
+    """Escape text for XML, which allows no control characters at all."""
+    return escape(one_line(words, len(words)))

@@ -1,0 +1,90 @@
+"""Reading what Twilio and people send: signatures, typed replies, and the URL for them."""
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from twilio.request_validator import RequestValidator
+
+from incident_commander.domain.settings import Settings
+from incident_commander.paging.channels.twilio import TwilioAccount, ask_for_key, text_back
+from incident_commander.paging.replies.health import replies_row
+from incident_commander.paging.replies.reading import read_reply
+from incident_commander.paging.replies.urls import incoming_texts_url
+from incident_commander.paging.routes.routing import Routing
+from incident_commander.paging.routes.routing_file import load_routing
+
+from ...mock_twilio import SID, twilio_url, words_of
+
+PAGE = (
+    "CRITICAL, not acknowledged: Order 555555 is stuck\nhttps://ic.example/api/ack/inc-123456abcdef/e\n"
+    "Reply 482913 to acknowledge or ESC 482913 to escalate."
+)
+URLS = st.builds(
+    "{}://ic.example{}{}/api/twilio/texts".format,
+    st.sampled_from(["http", "https"]),
+    st.sampled_from(["", ":80", ":443", ":8443"]),
+    st.sampled_from(["", "/incidents"]),
+)
+TOKENS, FORMS = st.text("ab01", min_size=1, max_size=2), st.dictionaries(st.text(max_size=5), st.text(), max_size=5)
+
+
+@given(URLS, URLS, TOKENS, TOKENS, FORMS, st.data())
+def test_a_signature_is_accepted_exactly_if_twilios_library_accepts_it(url, signed_url, token, other, form, data):
+    assert TwilioAccount(SID, token).has_signed(url, form.items(), RequestValidator(token).compute_signature(url, form))
+    signer = RequestValidator(data.draw(st.sampled_from([token, other])))
+    signature = data.draw(st.just(signer.compute_signature(signed_url, data.draw(st.just(form) | FORMS))) | st.text())
+    expected = RequestValidator(token).validate(url, form, signature)
+    assert TwilioAccount(SID, token).has_signed(url, form.items(), signature) == expected
+
+
+@pytest.mark.parametrize(
+    ("answer", "bodies"),
+    [
+        ("acknowledge", ["482913", " 482 913. ", "ACK482913", '"482913"', "ack: 482-913, thanks", "\uff1482913"]),
+        ("acknowledge", [f"Ack\n\n{PAGE}", f"{PAGE}\n482913", "ok\n> " + PAGE.replace("\n", "\n> ")]),
+        ("escalate", ["ESC 482913", "482913 escalate!", "e482913", "I can't, esc 482913", f"Esc\n{PAGE}"]),
+        (None, [PAGE, f"Liked \u201c{PAGE}\u201d", f"I am driving.\n{PAGE}", "no 482913", "can\u2019t 482913"]),
+        (None, ["approve 482913", "ack esc 482913"]),
+    ],
+)
+def test_a_reply_is_understood_however_it_is_typed(answer, bodies):
+    assert [read_reply(each) for each in bodies] == [("482913", answer)] * len(bodies)
+
+
+@pytest.mark.parametrize("body", ["", "ack", "48291", "4829130", "482913 111111", f"Liked \u201c{PAGE[:-15]}\u201d"])
+def test_a_reply_needs_exactly_one_code(body):
+    assert read_reply(body).code == ""
+
+
+@given(st.text(min_size=1))
+def test_any_text_can_be_read_and_stays_text_in_twiml(text):
+    assert len(read_reply(text).code) in (0, 6)
+    for twiml, tags in ((text_back(text), 4), (ask_for_key("https://ic.example/", text), 8)):
+        words_of(twiml)
+        assert twiml.count("<") == tags
+
+
+@pytest.mark.parametrize(
+    ("urls", "base"),
+    [
+        ({"public_url": "https://ic.example:8443/incidents/"}, "https://ic.example:8443/incidents"),
+        ({"public_url": "https://ic.example", "backend_url": "https://api.example"}, "https://api.example"),
+        *(({"public_url": url}, "") for url in ("", "http://localhost:8000", "http://10.0.0.5", "https://ic.local")),
+    ],
+)
+def test_the_url_for_incoming_texts_is_under_the_public_address_of_the_api(urls, base):
+    assert incoming_texts_url(Settings.model_construct(**urls)) == (base and f"{base}/api/twilio/texts")
+
+
+@pytest.mark.parametrize(
+    ("public_url", "options", "said"),
+    [
+        ("", "", "are off, because Twilio cannot reach"),
+        ("https://ic.example", "?apikey=SK" + "a" * 32, "are off for ana"),
+        ("https://ic.example", "", "https://ic.example/api/twilio/texts"),
+    ],
+)
+def test_doctor_says_whether_replies_work(tmp_path, public_url, options, said):
+    file = tmp_path / "routes.toml"
+    file.write_text(f'people.ana.notify = "{twilio_url("+14155550101", options)}"\n[[routes]]\nnotify = "ana"\n')
+    assert said in replies_row(Settings.model_construct(public_url=public_url), Routing((), load_routing(file))).detail
