@@ -17,7 +17,7 @@ from ...views.operations import Operations
 from .times import shift_time
 
 MAX_LISTED = 25
-"""How many absences the page lists. The viewer's own come first, and then those that they were asked to cover."""
+"""How many absences the page lists. The viewer's own come first, and then those that still need cover."""
 _MAX_NAMED = 5
 """How many of the colleagues who were asked are named. The rest are only counted."""
 
@@ -55,11 +55,12 @@ async def read_absences(operations: Operations, viewer: Operator) -> dict[str, o
     """Return the values of `OnCallState` that concern absences."""
     actor = Actor.of(viewer, operations.notifications.routing)
 
+    def place(absence: StoredAbsence) -> tuple[bool, bool, bool, datetime]:
+        is_asked = bool(absence.announced) and actor.person in absence.asked
+        return absence.person != actor.person, not is_asked, not absence.announced, absence.starts_at
+
     def listed(situation: Situation) -> dict[str, object]:
-        current = sorted(
-            situation.current,
-            key=lambda each: (each.person != actor.person, actor.person not in each.asked, each.starts_at),
-        )
+        current = sorted(situation.current, key=place)
         rows = [_row(situation, each, actor) for each in current[:MAX_LISTED]]
         return {"absences": rows, "unlisted_absences": len(current) - len(rows)}
 

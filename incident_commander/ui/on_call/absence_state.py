@@ -62,7 +62,8 @@ class AbsenceState(OnCallState):
             asked = CoverAsked(person=form["person"] or None, schedule=form["schedule"] or None)
             confirmed = confirmed_warnings(self, form)
             absence = (await operations.absences.accept(_actor(operations), form["id"], asked, confirmed)).absence
-            return f"The shifts of {absence.person} were given to {absence.covers[-1].person}."
+            cover = absence.covers[-1]
+            return f"{cover.person} now covers for {absence.person} in {cover.schedule or 'all remaining schedules'}."
 
         await apply_change(self, CONTROL, form, change)
 

@@ -13,19 +13,20 @@ from .confirming import confirming_dialog, dialog_head
 from .editor import ReportingDialog, confirmation
 from .state import CONTROL, OnCallState
 
-_ABSENCES_SHOWN = 3
+_ABSENCES_SHOWN = 2
 _SHIFTS_SHOWN = 8
 
 
 def away_button() -> rx.Component:
     """Render the button that opens the form for an absence."""
-    away = opener("I am away", "away", "primary", person=OnCallState.own_person)
+    blank = dict.fromkeys(("first_day", "last_day", "first_time", "last_time", "cover", "ask", "reason"), "")
+    away = opener("I am away", "away", "primary", person=OnCallState.own_person, **blank)
     return rx.cond(OnCallState.has_routes & SIGNED_IN, away)
 
 
 def absences_panel() -> rx.Component:
     """Render the current and future absences, if there are any."""
-    unlisted = muted("Later absences that are not listed here: ", OnCallState.unlisted_absences)
+    unlisted = muted("Absences that are not listed here: ", OnCallState.unlisted_absences)
     listed = first_rows(OnCallState.absences, _absence, _ABSENCES_SHOWN)
     shown = panel("Absences", listed, rx.cond(OnCallState.unlisted_absences > 0, unlisted), name="absences")
     return rx.cond(OnCallState.absences, shown)

@@ -26,7 +26,7 @@ LOOK_SECONDS = 5
 
 def on_call() -> rx.Component:
     content = rx.el.div(
-        rx.el.header(rx.el.h1("On call"), _transfer(), class_name="page-title"),
+        rx.el.header(rx.el.h1("On call"), away_button(), _transfer(), class_name="page-title"),
         rx.el.p(OnCallState.trouble, class_name="problem", role="alert"),
         trial_mode_panel(),
         rx.cond(OnCallState.routes_problem != "", _refused()),
@@ -79,7 +79,6 @@ def _refused() -> rx.Component:
 def _transfer() -> rx.Component:
     export = rx.el.a("Export", href=OnCallState.export_url, reload_document=True, class_name="quiet-button")
     return rx.el.div(
-        away_button(),
         rx.cond(OnCallState.may_undo, edit_button("Undo the last change", UNDO)),
         edit_button("Import", "import"),
         rx.cond(OnCallState.may_edit & OnCallState.has_routes, export),

@@ -97,6 +97,10 @@ async def test_shifts_that_are_gained_later_go_to_the_cover_or_are_asked_for(cre
     sent = await crew.messages()
     assert sent["cy"].startswith("You have an uncovered shift while you are away")
     assert sent["dba"].startswith("Can you cover for cy?")
+    await crew.override("cy", "shop", 1, 2)
+    await crew.messages()
+    await crew.override("cy", "shop", 2, 4)
+    assert "shop from Tue 2 Jan 12:00 UTC until Fri 5 Jan 12:00 UTC" in (await crew.messages())["cy"]
 
 
 async def test_becoming_the_backup_through_another_absence_is_announced(crew):

@@ -12,6 +12,8 @@ from .stored import AnnouncedShift, StoredAbsence
 
 REMINDER_NOTICE = timedelta(hours=24)
 """How long before an uncovered shift the person is reminded. At short notice, it is half of the time that is left."""
+_UNANNOUNCED_GROWTH = timedelta(hours=1)
+"""How much later a shift can end without a new request. A shift at the end of what PagerDuty returns keeps growing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +35,7 @@ def follow(routing: Routing, on_call: OnCall, absence: StoredAbsence, now: datet
     """Compare the uncovered shifts with those that were announced. It does not matter what has changed them."""
     shifts = uncovered_shifts(on_call, absence, now)
     announced = [_announced(each, absence.announced, now) for each in shifts]
-    new = [each for each in shifts if not any(_overlap(each, known) for known in absence.announced)]
+    new = [each for each in shifts if not any(_is_within(each, known) for known in absence.announced)]
     colleagues = colleagues_to_ask(routing, absence, new)
     asked = tuple(dict.fromkeys((*absence.asked, *colleagues)))
     due = [each for each in announced if each.remind_at and each.remind_at <= now]
@@ -61,5 +63,6 @@ def _announced(shift: AbsentShift, known: Sequence[AnnouncedShift], now: datetim
     return AnnouncedShift(schedule=shift.schedule, start=shift.start, end=shift.end, remind_at=remind_at)
 
 
-def _overlap(shift: AbsentShift, known: AnnouncedShift) -> bool:
-    return shift.schedule == known.schedule and shift.start < known.end and known.start < shift.end
+def _is_within(shift: AbsentShift, known: AnnouncedShift) -> bool:
+    is_contained = known.start <= shift.start < known.end and shift.end <= known.end + _UNANNOUNCED_GROWTH
+    return shift.schedule == known.schedule and is_contained
