@@ -22,7 +22,7 @@ _COMMANDS = {
     "kill-switch": (".kill_switch:kill_switch", "Show the kill switch, or turn it on or off."),
     "people": (".people:app", "Manage accounts, invitations and roles."),
     "alerts": (".alerts:app", "See how an alert would be read, and check sender files."),
-    "notify": (".notify:app", "Send a test page, or explain who would be paged."),
+    "notify": (".notify:app", "Send a test page, explain who is paged, or import on-call."),
     "trust": (".trust:app", "Show and set how much autonomy each action has."),
     "hosts": (".hosts:app", "Print what installs the probe on Linux hosts."),
     "backtest": (".backtest:app", "Replay past alerts to see what the agents would have done."),

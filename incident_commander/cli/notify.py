@@ -22,9 +22,12 @@ from ..paging.routes.unconnected import unconnected_warning
 from ..paging.tested_addresses import record_tests
 from ..paging.trial import Tested, UnknownRecipient, send_test
 from .checks.notifications import stored_state
+from .importing import import_organisation, undo
 from .installed import person
 
 app = typer.Typer(no_args_is_help=True, rich_markup_mode=None)
+app.command("import")(import_organisation)
+app.command("undo")(undo)
 
 
 @app.command("test")

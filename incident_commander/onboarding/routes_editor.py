@@ -1,8 +1,9 @@
 """Previews, saves, undoes, imports and exports the on-call routes, for the On call page and the API."""
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Literal
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Literal, NamedTuple
 
 from pydantic import Field
 
@@ -12,17 +13,20 @@ from ..domain.files.toml import TomlError, parse_toml
 from ..paging.channels.addresses import BadAddress, address_in
 from ..paging.on_call.changes import Unconfirmed as Unconfirmed
 from ..paging.on_call.changes import require_confirmation
+from ..paging.on_call.notices import keep_quiet
 from ..paging.on_call.outlook import snapshot
 from ..paging.on_call.shift_notices import shift_notices, store_shift_notices
+from ..paging.on_call.stored_overrides import MAX_OVERRIDES, stored_overrides
 from ..paging.on_call.threads import computed
 from ..paging.routes.documents import PLACEHOLDER, Document, document_of, routes_of, toml_of, with_urls, without_urls
 from ..paging.routes.reloading import returned_routes_warning
 from ..paging.routes.routing_file import RoutingError, RoutingFile
 from ..paging.routes.stored import StoredRoutes, Version, encrypted, read_routes, stored_revision, write_routes
 from ..paging.service import Notifications
-from ..store import Database
+from ..store import Database, Unit
 from ..store.manual_changes import append
 from .entries import NotSaved, channel_entry
+from .importing.stored import Imported, Undo, read_imported, write_imported
 from .routes_review import Preview as Preview
 from .routes_review import Review, review
 
@@ -58,6 +62,11 @@ class Routes(Value):
     warnings: tuple[str, ...] = Field(default=(), exclude_if=lambda warnings: not warnings)
 
 
+class _ImportChange(NamedTuple):
+    before: Imported
+    after: Imported
+
+
 @dataclass(frozen=True, slots=True)
 class RoutesEditor:
     """Edits the saved routes. No result, error or ledger event contains a URL.
@@ -81,20 +90,24 @@ class RoutesEditor:
             raise RoutingError("there are no routes to export")
         return await computed(lambda: toml_of(document))
 
-    async def review(self, document: Document | None, labels: Mapping[str, str] | None = None) -> Review:
+    async def review(
+        self, document: Document | None, labels: Mapping[str, str] | None = None, *, imported: Imported | None = None
+    ) -> Review:
         """Return the effect of replacing the routes. Without a document, show the routes in use.
 
         Args:
             labels: The labels of an alert, to show only the routes that it would take.
+            imported: The imported overrides and heartbeats after the change, if it is an import.
         """
         stored = await self._stored()
         after = await computed(lambda: self._file(stored) if document is None else self._checked(document, stored))
-        return await self._review(stored, after, labels)
+        return await self._review(stored, after, labels, imported)
 
     async def review_undo(self) -> Review:
         """Return the effect of undoing the last change."""
         stored = await self._stored()
-        return await self._review(stored, await computed(_undone(stored).routes))
+        after, change = await computed(_undone(stored).routes), await self._import_undone(stored)
+        return await self._review(stored, after, imported=change.after if change else None)
 
     async def replace(
         self,
@@ -116,20 +129,49 @@ class RoutesEditor:
             await self._save(by, revision, stored.versions, effect, {"changes": "the saved routes were confirmed"})
         return (await self.current()).updated({"warnings": effect.side_effects})
 
+    async def save_import(
+        self, by: str, revision: int, document: Document, before: Imported, after: Imported, confirmed: Collection[str]
+    ) -> None:
+        """Replace the routes together with the imported overrides and heartbeats, which must still equal `before`."""
+        stored = await self._editable(revision)
+        file = await computed(lambda: self._checked(document, stored))
+        effect = _accepted(await self._review(stored, file, imported=after), False, confirmed)
+        if not effect.changes:
+            return
+        changes = f"imported from {after.last.tool}; {effect.changes}" if after.last else effect.changes
+        undo = Undo(before=before, override_ids=frozenset(each.id for each in after.overrides))
+        version = Version(
+            await computed(lambda: document_of(file)), changes, undo.model_dump(mode="json", by_alias=True)
+        )
+        await self._save(
+            by, revision, (*stored.versions, version), effect, {"changes": changes}, _ImportChange(before, after)
+        )
+
     async def undo(
         self, by: str, revision: int, *, confirm: bool = False, confirmed: Collection[str] | None = None
     ) -> Routes:
         """Revert the last change that has not been undone."""
         stored = await self._editable(revision)
         undone = _undone(stored)
-        effect = _accepted(await self._review(stored, await computed(undone.routes)), confirm, confirmed)
-        await self._save(by, revision, undone.versions, effect, {"is_undo": True})
+        after, change = await computed(undone.routes), await self._import_undone(stored)
+        effect = await self._review(stored, after, imported=change.after if change else None)
+        await self._save(
+            by, revision, undone.versions, _accepted(effect, confirm, confirmed), {"is_undo": True}, change
+        )
         return (await self.current()).updated({"warnings": effect.side_effects})
 
     async def _stored(self) -> StoredRoutes:
         await self.notifications.load_saved_routes()  # another worker may just have saved a change
         async with self.database.read() as unit:
             return await read_routes(self.database, unit)
+
+    async def _import_undone(self, stored: StoredRoutes) -> _ImportChange | None:
+        """Return how an undo changes the imported overrides and heartbeats, if the last change was an import."""
+        if (undo := stored.versions[-1].import_undo) is None:
+            return None
+        async with self.database.read() as unit:
+            current = await read_imported(unit, self.database.now())
+        return _ImportChange(current, Undo.model_validate(undo).applied_to(current))
 
     async def _editable(self, revision: int) -> StoredRoutes:
         if self.notifications.has_routes_file:
@@ -184,21 +226,43 @@ class RoutesEditor:
         return file
 
     async def _review(
-        self, stored: StoredRoutes, after: RoutingFile | None, labels: Mapping[str, str] | None = None
+        self,
+        stored: StoredRoutes,
+        after: RoutingFile | None,
+        labels: Mapping[str, str] | None = None,
+        imported: Imported | None = None,
     ) -> Review:
-        routing = snapshot(self.notifications.routing)
-        return await computed(lambda: review(self.database, routing, self._file(stored), after, labels))
+        routing, now = snapshot(self.notifications.routing), self.database.now()
+        overrides, changes = None, []
+        if imported is not None:
+            async with self.database.read() as unit:
+                present, before = await stored_overrides(unit), await read_imported(unit, now)
+            if routing.on_call is not None:
+                routing.on_call.set_overrides(present)  # this worker may not have loaded the latest yet
+            changes = imported.changes_since(before, now)
+            overrides = imported.among(present, now) if changes else None
+        effect = await computed(lambda: review(self.database, routing, self._file(stored), after, labels, overrides))
+        return replace(effect, changes="; ".join(filter(None, (effect.changes, *changes))))
 
     async def _save(
-        self, by: str, revision: int, versions: Sequence[Version], effect: Review, details: JsonObject
+        self,
+        by: str,
+        revision: int,
+        versions: Sequence[Version],
+        effect: Review,
+        details: JsonObject,
+        imported: _ImportChange | None = None,
     ) -> None:
         # A team that sets up on-call, or moves its routes here from a file, has no earlier shifts to be told about.
-        shifts = effect.shifts if self.notifications.routing.file else ()
+        shifts = effect.shifts if self.notifications.routing.file and imported is None else ()
         notices = await computed(lambda: shift_notices(f"{by} changed the on-call setup.", shifts, self.database.now()))
         sealed = await computed(lambda: encrypted(self.database, versions))
         async with self.database.write() as unit:
             if await stored_revision(unit) != revision:
                 raise Outdated
+            if imported is not None:
+                await _write_import(unit, imported, self.database.now())
+                await keep_quiet(unit, {each.schedule for each in effect.shifts}, self.database.now())
             await write_routes(unit, revision + 1, sealed)
             await store_shift_notices(unit, notices)
             payload: JsonObject = {"changes": effect.changes, **details, "revision": revision + 1}
@@ -212,6 +276,14 @@ def imported(text: str) -> Document:
         return parse_toml(text.removeprefix("\ufeff"))
     except TomlError as error:
         raise RoutingError(without_urls(f"the text is not TOML: {error}")) from None
+
+
+async def _write_import(unit: Unit, change: _ImportChange, now: datetime) -> None:
+    if (await read_imported(unit, now)).changes_since(change.before, now):
+        raise Outdated
+    if sum(each.ends_at > now for each in change.after.among(await stored_overrides(unit), now)) > MAX_OVERRIDES:
+        raise RoutingError(f"there would be more than the limit of {MAX_OVERRIDES:,} overrides; remove some first")
+    await write_imported(unit, change.after, now)
 
 
 def _is_address(written: str, key: str) -> bool:

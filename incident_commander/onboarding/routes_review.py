@@ -7,6 +7,7 @@ from datetime import datetime
 from pydantic import Field
 
 from ..domain.base import Value
+from ..domain.override import Override
 from ..paging.channels import BadChannel
 from ..paging.on_call.backups import missing_backups
 from ..paging.on_call.changes import Comparison, ShiftChange
@@ -57,6 +58,11 @@ class Review:
     mistakes: tuple[str, ...]
     shifts: tuple[ShiftChange, ...]
 
+    @property
+    def sentences(self) -> tuple[str, ...]:
+        """The `changes` as sentences, such as `Added: person ana.`"""
+        return tuple(f"{each[0].upper()}{each[1:]}." for each in self.changes.split("; ") if each)
+
     def preview(self) -> Preview:
         """Return the review as the API shows it."""
         return Preview(
@@ -74,19 +80,23 @@ def review(
     before: RoutingFile | None,
     after: RoutingFile | None,
     labels: Mapping[str, str] | None = None,
+    overrides: Sequence[Override] | None = None,
 ) -> Review:
     """Return the effect of replacing the routes. Raises RoutingError if a channel or the labels are invalid.
 
     Args:
         routing: A snapshot of the routes in use.
         labels: The labels of an alert, to show only the routes that it would take.
+        overrides: The overrides after the change, if it changes them.
     """
     now = database.now()
     try:
         draft = routing.draft(after)
     except BadChannel as error:
         raise RoutingError(str(error)) from None
-    comparison, is_changed = Comparison.of(routing, draft, now), after != before
+    if overrides is not None and draft.on_call is not None:
+        draft.on_call.set_overrides(overrides)
+    comparison, is_changed = Comparison.of(routing, draft, now), after != before or overrides is not None
     side_effects = [*comparison.warnings(), *late_or_muted(routing, draft, now)] if is_changed else []
     mistakes = list(_mistakes(draft, now))
     if after:  # for the other schedules, only a change is reported

@@ -115,7 +115,7 @@ def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
     url = pager.url.replace("http", "json")
     page = viewer.open("/ops/on-call?tab=people")
     sign_in(page)
-    dialog = press(page, "Import")
+    dialog = press(page, "Import a file")
     dialog.get_by_label("Paste a routes file").fill(
         f'[people.ana]\nnotify = "{url}/s3cret"\n[[routes]]\nnotify = "ana"'
     )

@@ -11,7 +11,7 @@ from ...domain.base import Digest, Fingerprint, JsonObject
 from ...store import Heartbeat
 from .alerts import SOURCE, identity_of, read_alert
 
-_DEFINITION = "opsgenie_heartbeat"
+DEFINITION = "opsgenie_heartbeat"
 """The annotation in which a heartbeat's definition is stored."""
 
 
@@ -56,20 +56,20 @@ def stored_form(definition: Definition, key: Digest, now: datetime) -> Alert:
         "priority": definition.alert_priority,
     }
     alert = read_alert(fields, key, now, [])
-    return alert.updated({"annotations": alert.annotations | {_DEFINITION: definition.model_dump_json(by_alias=True)}})
+    return alert.updated({"annotations": alert.annotations | {DEFINITION: definition.model_dump_json(by_alias=True)}})
 
 
 def definition_of(heartbeat: Heartbeat) -> Definition | None:
     """Return the definition of a stored heartbeat, or None if the heartbeat is an always-firing alert rather than a
     ping.
     """
-    stored = heartbeat.alert.annotations.get(_DEFINITION) if heartbeat.alert.source == SOURCE else None
+    stored = heartbeat.alert.annotations.get(DEFINITION) if heartbeat.alert.source == SOURCE else None
     return None if stored is None else Definition.model_validate_json(stored)
 
 
 def missed_alert(heartbeat: Heartbeat, now: datetime) -> Alert:
     """Return the alert to raise when a defined heartbeat misses its ping."""
-    annotations = {name: text for name, text in heartbeat.alert.annotations.items() if name != _DEFINITION}
+    annotations = {name: text for name, text in heartbeat.alert.annotations.items() if name != DEFINITION}
     silence = f"No ping has been received since {heartbeat.last_at:%d %b %Y, %H:%M} UTC."
     annotations["description"] = f"{silence} {annotations.get('description', '')}".strip()
     return heartbeat.alert.updated({"annotations": annotations, "starts_at": now, "received_at": now})

@@ -17,6 +17,7 @@ from ..intake import Intake
 from ..placement import Placement, firing_alert
 from .alerts import belongs_to, integration_name
 from .definitions import Definition, definition_of, heartbeat_identity, stored_form
+from .imported_heartbeats import imported_heartbeats
 
 MAX_HEARTBEATS = 1000
 """The maximum number of heartbeats per API key. A limit is needed because all heartbeats are read every few seconds,
@@ -48,9 +49,13 @@ class OwnHeartbeats:
             return await self._find(unit, name)
 
     async def ping(self, name: str) -> Heartbeat:
-        """Record a ping, which resolves the heartbeat's alert. An unknown name creates a heartbeat with no interval."""
+        """Record a ping, which resolves the heartbeat's alert.
+
+        An unknown name creates a heartbeat: a paused one if that name was imported, or else one with no interval.
+        """
         async with self.intake.transaction() as (unit, context):
-            known = await self._find(unit, name) or await self._new(unit, _read({"name": name}), context)
+            known = await self._find_or_adopt(unit, name, context)
+            known = known or await self._new(unit, _read({"name": name}), context)
             # An outage must not count as the usual pause, or the next one would be noticed late.
             is_usual = known.received > 0 and not (known.missing and is_regular(known))
             pause = max(known.longest_pause, context.now - known.last_at) if is_usual else known.longest_pause
@@ -65,7 +70,7 @@ class OwnHeartbeats:
         given: JsonObject = {field: value for field, value in fields.items() if value is not None}
         given["name"] = name
         async with self.intake.transaction() as (unit, context):
-            known = await self._find(unit, name)
+            known = await (self._find(unit, name) if add else self._find_or_adopt(unit, name, context))
             if known is None or (before := definition_of(known)) is None:
                 return await _expect(unit, await self._new(unit, _read(given), context), context) if add else None
             definition = _read(before.model_dump(by_alias=True) | given)
@@ -86,6 +91,13 @@ class OwnHeartbeats:
     async def _find(self, unit: Unit, name: str) -> Heartbeat | None:
         known = await unit.heartbeats.find(heartbeat_identity(self.key, name))
         return known if known and definition_of(known) else None
+
+    async def _find_or_adopt(self, unit: Unit, name: str, context: Context) -> Heartbeat | None:
+        """Return the key's heartbeat, or else a new one from the imported definition with that name, if any."""
+        if known := await self._find(unit, name):
+            return known
+        imported = (await imported_heartbeats(unit)).get(name.strip())
+        return await self._new(unit, imported.definition, context) if imported else None
 
     async def _new(self, unit: Unit, definition: Definition, context: Context) -> Heartbeat:
         if await unit.heartbeats.count_containing(integration_name(self.key)) >= MAX_HEARTBEATS:

@@ -5,7 +5,7 @@ notice. The people who were last announced are compared with those on call now, 
 result in a single notice.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import NamedTuple
@@ -26,8 +26,11 @@ LOOK_SECONDS = 5.0
 WARN_EVERY = timedelta(days=1)
 MOST_LISTED = 10
 """The maximum number of open incidents that a notice lists. The rest are only counted."""
+QUIET_AFTER_IMPORT = timedelta(seconds=30)
+"""How long the schedules that an import changed are not announced, so that the leader has loaded all of the change."""
 
 _NAME = "on-call notices"
+_QUIET = "on-call notices quiet"
 
 
 class _Announced(Value):
@@ -35,6 +38,11 @@ class _Announced(Value):
 
     people: tuple[str, ...] | None = None
     warned_at: UtcDatetime | None = None
+
+
+class _Quiet(Value):
+    schedules: frozenset[str]
+    until: UtcDatetime
 
 
 class _Notice(NamedTuple):
@@ -62,6 +70,7 @@ async def send_notices(database: Database, notifications: Notifications, now: da
         before = await _announced(unit)
         after = _due(on_call, before, now)
         notices: list[_Notice] = []
+        before |= {name: after[name] for name in await _quiet_schedules(unit, now) & after.keys()}
         for name, new in after.items():
             old = before.get(name, _Announced())
             if old.people is not None and new.people is not None and old.people != new.people:
@@ -74,6 +83,21 @@ async def send_notices(database: Database, notifications: Notifications, now: da
             body = "\n\n".join((*(notice.body for notice in mine), *warning, f"{notifications.page}/on-call"))
             await notifications.tell(unit, [person], "; ".join(notice.subject for notice in mine), body)
         await unit.values.put(_NAME, {name: each.model_dump(mode="json") for name, each in after.items()})
+
+
+async def keep_quiet(unit: Unit, schedules: Collection[str], now: datetime) -> None:
+    """Send no notice about the handovers and gaps that an import causes in these schedules. Later ones are sent."""
+    quiet = _Quiet(schedules=await _quiet_schedules(unit, now) | set(schedules), until=now + QUIET_AFTER_IMPORT)
+    await unit.values.put(_QUIET, quiet.model_dump(mode="json"))
+    # No leader may be running until the quiet period is over.
+    announced = await _announced(unit) | dict.fromkeys(schedules, _Announced(warned_at=now))
+    await unit.values.put(_NAME, {name: each.model_dump(mode="json") for name, each in announced.items()})
+
+
+async def _quiet_schedules(unit: Unit, now: datetime) -> frozenset[str]:
+    stored = await unit.values.get(_QUIET)
+    quiet = _Quiet.model_validate(stored) if stored else None
+    return quiet.schedules if quiet and now < quiet.until else frozenset()
 
 
 def _by_person(notices: Sequence[_Notice]) -> dict[str, list[_Notice]]:

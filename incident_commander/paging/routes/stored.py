@@ -21,10 +21,16 @@ _NAME = "saved/routes"
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """The routes after one change. `document` is None for the state before the first change."""
+    """The routes after one change.
+
+    Attributes:
+        document: The routes. It is None for the state before the first change.
+        import_undo: If the change was an import, what is needed to revert its overrides and heartbeats.
+    """
 
     document: Document | None = field(default=None, repr=False)
     change: str = ""
+    import_undo: Document | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +93,7 @@ async def read_routes(database: Database, unit: Unit) -> StoredRoutes:
 
 def encrypted(database: Database, versions: Sequence[Version]) -> EncryptedRoutes:
     """Prepare versions for `write_routes`, and drop the oldest ones."""
-    written = b"[%b]" % b",".join(_VERSION.dump_json(each) for each in versions[-MOST_VERSIONS:])
+    written = b"[%b]" % b",".join(_written(each) for each in versions[-MOST_VERSIONS:])
     return EncryptedRoutes(database.cipher.encrypt(written).decode("ascii"), can_undo=len(versions) > 1)
 
 
@@ -95,6 +101,10 @@ async def write_routes(unit: Unit, revision: int, routes: EncryptedRoutes) -> No
     """Replace the saved routes."""
     await unit.values.put(_NAME, {"encrypted": routes.text})
     await unit.values.put(f"{_NAME} revision", {"revision": revision, "can_undo": routes.can_undo})
+
+
+def _written(version: Version) -> bytes:
+    return _VERSION.dump_json(version, exclude=None if version.import_undo else {"import_undo"})
 
 
 def _parse(written: bytes) -> tuple[Version, ...]:

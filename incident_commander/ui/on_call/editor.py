@@ -8,8 +8,9 @@ from ...views.on_call.forms.fields import FormField
 from ..components.dialogs import opener
 from ..components.help import help_link
 from ..components.operator import control_form, for_operators, hidden, problem, submit
-from ..components.panels import event_button, first_rows, muted, panel, rows
+from ..components.panels import event_button, expandable, first_rows, muted, panel, rows
 from .editor_state import EDIT, SAVE, EditorState
+from .import_report import download_button, import_report
 from .route_rows import RouteRow
 from .rows import TurnRow
 from .state import OnCallState
@@ -30,7 +31,7 @@ def edit_button(label: str, kind: str, subject: str = "", style: str = "quiet-bu
     return rx.cond(OnCallState.may_edit, opener(label, "editor", style, begin))
 
 
-def editor_dialog() -> rx.Component:
+def editor_dialog(import_form: rx.Component) -> rx.Component:
     """Render the editor's dialog. Its form stays in the page during the preview, so that Back keeps the answers."""
     editing = EditorState.editing
     remove = EditorState.begin(f"remove-{editing.kind}", editing.subject)  # type: ignore[misc]
@@ -42,6 +43,7 @@ def editor_dialog() -> rx.Component:
             class_name="panel-head",
         ),
         rx.cond(editing.inputs, _form(editing.inputs, editing.kind, editing.subject, editing.revision, removal)),
+        import_form,
         rx.cond((EditorState.review.kind != "") & (editing.kind != ""), _review(rx.Var.create(editing.inputs).bool())),
         problem(EDIT),
         problem(SAVE),
@@ -160,10 +162,19 @@ def _review(has_form: rx.Var[bool] | bool) -> rx.Component:
         first_rows(review.shifts, _changed_shift, _SHIFTS_SHOWN, muted("No shift would change.")),
         data_shift_changes="",
     )
+    is_import, routes_title = review.report.tool != "", "Who would be paged now"
+    imported = rx.fragment(
+        import_report(review.report),
+        rx.cond(OnCallState.has_routes & ~review.report.is_unchanged, shifts),
+        expandable(routes_title, rows(review.routes, route_steps, class_name="routes")),
+    )
+    edited = rx.fragment(
+        rx.cond(OnCallState.has_routes, shifts),
+        rows(review.routes, route_steps, heading=rx.el.h3(routes_title), class_name="routes"),
+    )
     return rx.el.form(
         rows(review.summary, rx.el.li, class_name=None),
-        rx.cond(OnCallState.has_routes, shifts),
-        rows(review.routes, route_steps, heading=rx.el.h3("Who would be paged now"), class_name="routes"),
+        rx.cond(is_import, imported, edited),
         rows(review.warnings, rx.el.li, class_name="on-call-problems"),
         confirmation(review.risks, "Save it anyway"),
         rx.el.div(
@@ -171,7 +182,8 @@ def _review(has_form: rx.Var[bool] | bool) -> rx.Component:
                 has_form,
                 event_button("Back", on_click=EditorState.back, auto_focus=True),
             ),
-            submit("Save", SAVE),
+            rx.cond(is_import, download_button()),
+            rx.cond(~review.report.is_unchanged, submit("Save", SAVE)),
             class_name="buttons",
         ),
         on_submit=EditorState.save,

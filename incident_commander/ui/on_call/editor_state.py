@@ -9,22 +9,25 @@ import reflex as rx
 from ...access.overview import account_url, people
 from ...domain.base import Value
 from ...domain.texts.reader_zone import reading_in
+from ...onboarding.importing.service import Importer, Proposal
 from ...onboarding.routes_editor import Outdated, RoutesEditor
 from ...onboarding.routes_review import MAX_LISTED
 from ...onboarding.routes_review import Review as Effect
 from ...paging.on_call.threads import computed
 from ...views.on_call.forms import FORMS
 from ...views.on_call.forms.fields import Draft, FormField
+from ...views.on_call.imports import ReportView
 from ...views.operations import Operations
-from ..operator import TOAST, act, sentence, zone_of
-from ..services import access
+from ..operator import TOAST, act, zone_of
+from ..services import access, running
 from .reading import PAGE_SIZE
 from .route_rows import RouteRow, route_row
 from .rows import TurnRow, shift_row
 from .state import Form, InvitationRow, OnCallState, shown_to
 
 EDIT, SAVE = "edit on-call", f"{TOAST}save on-call"
-UNDO = "undo"
+UNDO, ORGANISATION = "undo", "organisation"
+"""The kinds of change that have no form in `FORMS`: an undo, and an import from another on-call tool."""
 
 
 class Editing(Value):
@@ -47,6 +50,7 @@ class Review(Value):
     routes: list[RouteRow] = []
     risks: list[str] = []
     warnings: list[str] = []
+    report: ReportView = ReportView()
 
 
 class EditorState(OnCallState):
@@ -96,18 +100,18 @@ class EditorState(OnCallState):
         async def work(operations: Operations, by: str) -> str:
             if not self._proposed:
                 raise ValueError("there is no change to save; preview it first")
-            revision, routes, invited, risks = json.loads(operations.database.cipher.decrypt(self._proposed))
-            editor, confirmed = _editor(operations), risks if form.get("confirm") else []
-            if routes is None:
-                await editor.undo(by, revision, confirmed=confirmed)
+            is_confirmed = bool(form.get("confirm"))
+            if proposal := self._proposed_import():
+                notice, invited = await _save_import(operations, by, proposal, is_confirmed)
             else:
-                await editor.replace(by, revision, routes, confirmed=confirmed)
+                notice, invited = await _save_edit(operations, by, self._proposed, is_confirmed)
+            await operations.overrides.load()  # an import and its undo change them
             invitations = await _invite(invited, by)
             async with self:
                 self.invitations = [*self.invitations, *invitations]
                 self.review, self._proposed = Review(), ""
                 await self._read()
-            return "The change was undone." if routes is None else "The change was saved."
+            return notice
 
         await act(self, SAVE, work)
 
@@ -123,13 +127,36 @@ class EditorState(OnCallState):
         if self.told_by == EDIT:
             self.problem = ""
 
+    def _proposed_import(self) -> Proposal | None:
+        if self.review.kind != ORGANISATION:
+            return None
+        return Proposal.model_validate_json(running().operations.database.cipher.decrypt(self._proposed))
 
-def _editor(operations: Operations) -> RoutesEditor:
+
+def editor_of(operations: Operations) -> RoutesEditor:
     return RoutesEditor(operations.database, operations.notifications)
 
 
+async def _save_edit(operations: Operations, by: str, proposed: str, is_confirmed: bool) -> tuple[str, dict[str, str]]:
+    """Save an edit or an undo. Return the notice for the viewer, and the role of each person to invite."""
+    revision, routes, invited, risks = json.loads(operations.database.cipher.decrypt(proposed))
+    editor, confirmed = editor_of(operations), risks if is_confirmed else []
+    if routes is None:
+        await editor.undo(by, revision, confirmed=confirmed)
+        return "The change was undone.", invited
+    await editor.replace(by, revision, routes, confirmed=confirmed)
+    return "The change was saved.", invited
+
+
+async def _save_import(
+    operations: Operations, by: str, proposal: Proposal, is_confirmed: bool
+) -> tuple[str, dict[str, str]]:
+    await Importer(editor_of(operations)).save(by, proposal, proposal.report.to_confirm if is_confirmed else ())
+    return "The import was saved.", dict.fromkeys(proposal.invited, "responder")
+
+
 async def _draft(operations: Operations) -> tuple[int, Draft]:
-    current, accounts = await _editor(operations).current(), await people(access().identity.accounts)
+    current, accounts = await editor_of(operations).current(), await people(access().identity.accounts)
     return current.revision, Draft(current.routes or {}, accounts, operations.database.now())
 
 
@@ -138,21 +165,21 @@ async def _propose(state: EditorState, operations: Operations, sent: Mapping[str
     if sent["revision"] != str(revision):
         raise Outdated
     if is_undo := sent["kind"] == UNDO:
-        effect = await _editor(operations).review_undo()
+        effect = await editor_of(operations).review_undo()
     else:
         await computed(lambda: FORMS[sent["kind"]](draft, sent["subject"]).submit(sent))
-        effect = await _editor(operations).review(draft.routes)
+        effect = await editor_of(operations).review(draft.routes)
     invited = {name: "approver" if name in draft.approvers else "responder" for name in draft.invited}
     with reading_in(zone_of(state)):
-        review = _review(sent["kind"], effect, invited, operations.database.now())
+        review = review_of(sent["kind"], effect, invited, operations.database.now())
     proposed = json.dumps([revision, None if is_undo else draft.routes, invited, review.risks], default=str)
     async with state:
         state._proposed = operations.database.cipher.encrypt(proposed.encode()).decode("ascii")
         state.review = review.updated({"risks": shown_to(state, review.risks, operations)})
 
 
-def _review(kind: str, effect: Effect, invited: Mapping[str, str], now: datetime) -> Review:
-    summary = [f"{sentence(each)}." for each in effect.changes.split("; ") if each] or ["Nothing would change."]
+def review_of(kind: str, effect: Effect, invited: Mapping[str, str], now: datetime) -> Review:
+    summary = list(effect.sentences) or ["Nothing would change."]
     for role in ("approver", "responder"):
         if names := [name for name, own in invited.items() if own == role]:
             summary.append(f"Invited with the {role} role: {', '.join(names)}.")

@@ -13,6 +13,7 @@ from .confirming import confirming_dialog
 from .editor import confirmation, edit_button, editor_dialog, first_setup
 from .editor_state import UNDO
 from .escalation import escalation_tab
+from .importing import import_button, import_form, import_offer, last_import_panel, resume_dialog
 from .people import people_tab
 from .providers import provider_dialogs, providers_panel, unconnected_warning
 from .reading import TABS, ChangeRow
@@ -47,7 +48,8 @@ def on_call() -> rx.Component:
         ),
         dialogs(),
         absence_dialogs(),
-        editor_dialog(),
+        editor_dialog(import_form()),
+        resume_dialog(),
         provider_dialogs(),
         class_name="console on-call",
     )
@@ -59,7 +61,8 @@ def on_call() -> rx.Component:
 
 
 def _empty() -> rx.Component:
-    return rx.el.div(first_setup(), rx.el.div(providers_panel(), class_name="column"), class_name="main-and-side")
+    main = rx.el.div(import_offer(), first_setup(), class_name="column")
+    return rx.el.div(main, rx.el.div(providers_panel(), class_name="column"), class_name="main-and-side")
 
 
 def _refused() -> rx.Component:
@@ -80,7 +83,8 @@ def _transfer() -> rx.Component:
     export = rx.el.a("Export", href=OnCallState.export_url, reload_document=True, class_name="quiet-button")
     return rx.el.div(
         rx.cond(OnCallState.may_undo, edit_button("Undo the last change", UNDO)),
-        edit_button("Import", "import"),
+        rx.cond(OnCallState.has_routes, import_button()),
+        edit_button("Import a file", "import"),
         rx.cond(OnCallState.may_edit & OnCallState.has_routes, export),
         trial_mode_button(),
         class_name="buttons",
@@ -121,7 +125,9 @@ def _tabs() -> rx.Component:
         tabs(TABS, OnCallState.tab, f"{PATH}?tab=", "On call"),
         rx.el.div(
             rx.el.div(shown, rx.cond(OnCallState.pages > 1, _pager()), class_name="column"),
-            rx.el.div(providers, panel("Recent changes", changes, name="changes"), class_name="column"),
+            rx.el.div(
+                providers, last_import_panel(), panel("Recent changes", changes, name="changes"), class_name="column"
+            ),
             class_name="main-and-side",
         ),
         class_name="column",

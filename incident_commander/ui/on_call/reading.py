@@ -20,6 +20,7 @@ from ...views.local_times import local_text
 from ...views.on_call.addresses import address_rows, provider_rows
 from ...views.on_call.forms.backup import backup_offers
 from ...views.on_call.forms.start import START_FIELDS
+from ...views.on_call.imports import LastImportView, last_import_view
 from ...views.on_call.overview import OnCallOverview, overview
 from ...views.operations import Operations
 from .route_rows import route_row
@@ -77,6 +78,7 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         "first_fields": START_FIELDS if may_edit and not found.has_routes else [],
         "unconnected": found.unconnected.removesuffix(f" {ADVICE}") if rights.has("administer") else found.unconnected,
         **_providers(operations, rights),
+        "last_import": await last_import_view(database) if rights.has("administer") else LastImportView(),
         "routes_problem": found.routes_problem,
         "routes_returned": found.routes_problem == RETURNED,
         "routes_warnings": [in_reader_zone(each, zones, now) for each in warnings if each],

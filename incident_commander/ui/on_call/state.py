@@ -17,6 +17,7 @@ from ...paging.routes.preview import escalation_for
 from ...store import DatabaseClosed
 from ...views.on_call.addresses import ProviderRow
 from ...views.on_call.forms.fields import FormField
+from ...views.on_call.imports import LastImportView
 from ...views.on_call.overview import service_of
 from ...views.operations import Operations
 from ..hosting.links import server_url
@@ -99,6 +100,7 @@ class OnCallState(OperatorState):
     unlisted_absences: int = 0
     own_person: str = ""
     acts_for_others: bool = False
+    last_import: LastImportView = LastImportView()
     _unconfirmed: list[str] = []
 
     @rx.event()

@@ -1,0 +1,132 @@
+"""`incident-commander notify import` and `notify undo`: import from another on-call tool, and undo a saved change."""
+
+import os
+import sys
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Annotated, Literal, TypeVar
+
+import typer
+
+from ..connections import routing_of
+from ..domain.base import utc_now
+from ..domain.settings import read_settings
+from ..onboarding.importing.client import ImportFailed
+from ..onboarding.importing.model import Organisation
+from ..onboarding.importing.service import Importer, Proposal, api_address, read_organisation
+from ..onboarding.importing.sources.catalogue import SOURCES
+from ..onboarding.importing.sources.source import Progress, Source
+from ..onboarding.routes_editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
+from ..onboarding.routes_review import Review
+from ..operating.saved_settings import saved_settings
+from ..paging.on_call.overrides import load_overrides
+from ..paging.personal.service import PersonalChannels
+from ..paging.routes.routing_file import RoutingError
+from ..paging.service import Notifications
+from ..store import Database
+from .exits import exit_on, fail
+from .installed import is_interactive, on_database, person
+from .options import By
+
+KEY_VARIABLE = "IMPORT_API_KEY"
+
+T = TypeVar("T")
+Yes = Annotated[bool, typer.Option("--yes", help="Confirm the listed changes without being asked.")]
+
+
+def import_organisation(
+    tool: Annotated[Literal["opsgenie", "pagerduty", "grafana-oncall"], typer.Argument(help="The tool to read.")],
+    region: Annotated[str, typer.Option("--region", help="The tool's region, US or EU. [default: US]")] = "",
+    url: Annotated[str, typer.Option("--url", help="The address of the tool's API, in place of a region.")] = "",
+    save: Annotated[bool, typer.Option("--save", help="Save the import. Without this, nothing is changed.")] = False,
+    yes: Yes = False,
+    by: By = "",
+) -> None:
+    """Import people, schedules, routes and heartbeats from another on-call tool, and print the report.
+
+    The API key is read from the environment variable IMPORT_API_KEY, or else from a hidden prompt. It is never stored.
+    Exits with 1 if the tool cannot be read, and with 2 if the import is refused or not confirmed.
+    """
+    source = SOURCES[tool]
+    with exit_on(ImportFailed, what="Nothing was imported"):
+        address = api_address(source, region, url)
+    key = _key(source)
+
+    async def preview(editor: RoutesEditor) -> Proposal:
+        proposal, _ = await Importer(editor).preview(await _read(source, key, address))
+        return proposal
+
+    with exit_on(ImportFailed, what="Nothing was imported", code=1):
+        proposal = _with_editor("Nothing was imported", preview)
+    report = proposal.report
+    typer.echo(report.text())
+    if not report.changes:
+        typer.echo("Nothing would change, so there is nothing to save.")
+    elif not save:
+        typer.echo("Nothing was saved. To save this import, run the command again with --save.")
+    else:
+        if not read_settings().notify_file:  # saving explains why that is refused
+            _confirm(report.to_confirm, yes)
+        _with_editor("Nothing was saved", lambda editor: Importer(editor).save(person(by), proposal, report.to_confirm))
+        typer.echo("The import was saved. To revert it, run `incident-commander notify undo`.")
+
+
+def undo(yes: Yes = False, by: By = "") -> None:
+    """Undo the last saved change to people, schedules and routes. An import's overrides and heartbeats are included."""
+
+    async def review(editor: RoutesEditor) -> tuple[int, Review]:
+        return (await editor.current()).revision, await editor.review_undo()
+
+    revision, effect = _with_editor("Nothing was undone", review)
+    effects = (*effect.risks, *effect.side_effects)
+    listed = [*effect.sentences, *effects]
+    typer.echo("\n".join(("Undoing the last change has these effects:", *(f"- {each}" for each in listed))))
+    _confirm(listed, yes)
+    _with_editor("Nothing was undone", lambda editor: editor.undo(person(by), revision, confirmed=effects))
+    typer.echo("The last change was undone.")
+
+
+def _key(source: Source) -> str:
+    if key := os.environ.get(KEY_VARIABLE):
+        return key
+    if not is_interactive():
+        fail(f"Set {KEY_VARIABLE} to an API key, or run this command in a terminal. {source.key_advice}")
+    typer.echo(source.key_advice, err=True)
+    return str(typer.prompt("API key", hide_input=True, err=True))
+
+
+async def _read(source: Source, key: str, address: str) -> Organisation:
+    hidden = not sys.stderr.isatty()
+    with typer.progressbar(length=100, file=sys.stderr, hidden=hidden, show_eta=False, label="Connecting") as bar:
+
+        def show(progress: Progress) -> None:
+            bar.label = progress.step
+            bar.update(round(100 * progress.share) - bar.pos)
+
+        return await read_organisation(source, key, utc_now(), show, address=address)
+
+
+def _confirm(effects: Sequence[str], yes: bool) -> None:
+    if not effects or yes:
+        return
+    if not is_interactive():
+        fail("Nothing was changed. To confirm the changes above, run the command again with --yes.")
+    if not typer.confirm("Make the changes above?", err=True):
+        fail("Nothing was changed.")
+
+
+def _with_editor(refusal: str, work: Callable[[RoutesEditor], Awaitable[T]]) -> T:
+    """Call `work` with an editor of the stored routes. Running servers apply its changes within a few seconds."""
+    settings = read_settings()
+    routing = routing_of(settings, saved_settings(settings))
+
+    async def opened(database: Database) -> T:
+        if routing.on_call is not None:
+            await load_overrides(database, routing.on_call)
+        await PersonalChannels(database, routing, settings, removes_expired=False).load()
+        notifications = Notifications(
+            database, routing, settings.resolved_public_url(), routes_file=settings.notify_file
+        )
+        return await work(RoutesEditor(database, notifications))
+
+    with exit_on(RoutingError, Outdated, ReadOnly, Unconfirmed, what=refusal):
+        return on_database(refusal, opened)

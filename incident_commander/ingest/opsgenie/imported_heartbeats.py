@@ -1,0 +1,75 @@
+"""Stores the heartbeats that were imported from another on-call tool, until their jobs ping this server.
+
+A heartbeat belongs to the API key that pings it, which an import does not know. An import therefore stores only
+definitions. A key's first ping with such a name creates a paused heartbeat from the definition.
+"""
+
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import replace
+from datetime import datetime
+
+from pydantic import TypeAdapter
+
+from ...domain.base import Value
+from ...store import Heartbeat, Unit
+from .definitions import DEFINITION, Definition, definition_of
+
+_NAME = "imported heartbeats"
+
+
+class ImportedHeartbeat(Value):
+    """The definition of a paused heartbeat, and the name of the tool that it came from."""
+
+    tool: str
+    definition: Definition
+
+
+_BY_NAME = TypeAdapter(dict[str, ImportedHeartbeat])
+
+
+async def imported_heartbeats(unit: Unit) -> dict[str, ImportedHeartbeat]:
+    """Return the imported definitions by name."""
+    return _BY_NAME.validate_json(await unit.values.document(_NAME) or "{}")
+
+
+async def store_imported_heartbeats(unit: Unit, imported: Mapping[str, ImportedHeartbeat]) -> None:
+    """Replace the imported definitions.
+
+    A heartbeat whose definition is changed or removed is deleted, but only if nobody has resumed or edited it. Its
+    job's next ping creates it again.
+    """
+    before, pinged = await imported_heartbeats(unit), await heartbeats_by_name(unit)
+    for name, old in before.items():
+        for heartbeat in pinged.get(name, ()):
+            if imported.get(name) != old and definition_of(heartbeat) == old.definition:
+                await unit.heartbeats.delete(heartbeat.alert.fingerprint)
+    await unit.values.put_document(_NAME, _BY_NAME.dump_json(dict(imported), by_alias=True).decode())
+
+
+async def heartbeats_by_name(unit: Unit) -> dict[str, list[Heartbeat]]:
+    """Return the heartbeats of all API keys. Several keys can use the same name."""
+    found = defaultdict(list)
+    for heartbeat in await unit.heartbeats.containing(DEFINITION):
+        if definition := definition_of(heartbeat):
+            found[definition.name].append(heartbeat)
+    return dict(found)
+
+
+async def resume_heartbeat(unit: Unit, fingerprint: str, minutes: int, now: datetime) -> Definition:
+    """Resume a paused heartbeat with an imported name. Its interval of `minutes` starts now.
+
+    Raises:
+        ValueError: There is no such heartbeat, or the interval is out of range.
+    """
+    heartbeat = await unit.heartbeats.find(fingerprint)
+    paused = definition_of(heartbeat) if heartbeat else None
+    if heartbeat is None or paused is None or paused.enabled or paused.name not in await imported_heartbeats(unit):
+        raise ValueError("this heartbeat was deleted, or has already been resumed")
+    is_same = paused.period is not None and paused.period.total_seconds() == 60 * minutes
+    interval = {} if is_same else {"interval": minutes, "intervalUnit": "minutes"}
+    resumed = Definition.model_validate(paused.model_dump(by_alias=True) | interval | {"enabled": True})
+    annotations = heartbeat.alert.annotations | {DEFINITION: resumed.model_dump_json(by_alias=True)}
+    alert = heartbeat.alert.updated({"annotations": annotations})
+    await unit.heartbeats.save(replace(heartbeat, alert=alert, last_at=now))
+    return resumed

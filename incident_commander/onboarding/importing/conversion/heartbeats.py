@@ -1,0 +1,89 @@
+"""Converts heartbeats into paused definitions, and merges them with those of earlier imports."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from datetime import timedelta
+from math import ceil
+from urllib.parse import quote
+
+from pydantic import ValidationError
+
+from ....ingest.opsgenie.definitions import Definition
+from ....ingest.opsgenie.imported_heartbeats import ImportedHeartbeat
+from ..model import Finding, Heartbeat, Organisation
+
+_PRIORITIES = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4"}
+_MINUTES_PER_UNIT = {"days": 24 * 60, "hours": 60, "minutes": 1}
+_PING_AND_RESUME = (
+    "Make the job ping that path on this server, with the header 'Authorization: GenieKey KEY' and any key that may "
+    "send alerts. Then resume the heartbeat on the On call page."
+)
+_DEFINE_IT = "Define it with POST /v2/heartbeats and the API key of its job."
+
+
+@dataclass(slots=True)
+class HeartbeatPlan:
+    """All imported heartbeats after an import, and what to report about them."""
+
+    heartbeats: dict[str, ImportedHeartbeat]
+    findings: list[Finding] = field(default_factory=list)
+    overwrites: list[str] = field(default_factory=list)
+
+    def note(self, name: str, problem: str, advice: str, *, affects_paging: bool = True) -> None:
+        self.findings.append(
+            Finding(kind="heartbeat", subject=name, problem=problem, advice=advice, affects_paging=affects_paging)
+        )
+
+
+def plan_heartbeats(
+    organisation: Organisation, earlier: Mapping[str, ImportedHeartbeat], active: Collection[str]
+) -> HeartbeatPlan:
+    """Replace the definitions from the same tool. `active` has the names of the heartbeats that are monitored here."""
+    tool, own = organisation.tool, dict[str, ImportedHeartbeat]()
+    plan = HeartbeatPlan({name: each for name, each in earlier.items() if each.tool != tool})
+    for heartbeat in organisation.heartbeats:
+        definition = _definition(heartbeat)
+        if definition is None or definition.name in own:
+            problem = "It was not imported, because its name is used twice or one of its fields is too long."
+            plan.note(heartbeat.name, problem, _DEFINE_IT)
+            continue
+        name = definition.name
+        own[name] = ImportedHeartbeat(tool=tool, definition=definition)
+        if name not in active:
+            plan.note(name, f"It is paused, and expects pings at {ping_path(name)}.", _PING_AND_RESUME)
+        elif earlier.get(name) != own[name]:
+            problem = "A heartbeat with this name is already active here, and keeps its own interval and tags."
+            advice = "To change it, use PATCH /v2/heartbeats/NAME with the API key of its job."
+            plan.note(name, problem, advice, affects_paging=False)
+    plan.heartbeats |= own
+    plan.overwrites += (
+        f"The imported heartbeat {name} would be {'changed' if name in own else 'removed'}, as it was in {tool}."
+        for name, each in earlier.items()
+        if plan.heartbeats.get(name) != each and name not in active
+    )
+    return plan
+
+
+def ping_path(name: str) -> str:
+    """Return the path that a heartbeat's job must request."""
+    return f"/v2/heartbeats/{quote(name, safe='')}/ping"
+
+
+def _definition(heartbeat: Heartbeat) -> Definition | None:
+    minutes = max(1, ceil(heartbeat.interval / timedelta(minutes=1)))
+    unit = next(unit for unit, length in _MINUTES_PER_UNIT.items() if minutes % length == 0)
+    fields = {
+        "name": heartbeat.name,
+        "description": heartbeat.description,
+        "interval": minutes // _MINUTES_PER_UNIT[unit],
+        "intervalUnit": unit,
+        "enabled": False,
+        "alertMessage": heartbeat.message,
+        # A tag such as `team:Payments` becomes a label of the alert, and the last one takes precedence.
+        "alertTags": [*heartbeat.tags, *(f"{label}:{value}" for label, value in heartbeat.labels.items())],
+        "alertPriority": _PRIORITIES[heartbeat.severity],
+    }
+    try:
+        return Definition.model_validate(fields)
+    except ValidationError:
+        return None

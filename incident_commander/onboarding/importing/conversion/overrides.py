@@ -1,0 +1,49 @@
+"""Merges the overrides of an import with those of earlier imports, within the limit on overrides."""
+
+from collections import Counter
+from collections.abc import Sequence
+from datetime import datetime
+from typing import NamedTuple
+
+from ....domain.override import Override
+from ....domain.texts.wording import counted
+from ....paging.on_call.stored_overrides import MAX_OVERRIDES, room_for_overrides
+from ..model import Finding
+from .merging import ORIGIN
+from .plan import ImportPlan
+from .schedules import is_imported
+
+
+class OverridePlan(NamedTuple):
+    """All imported overrides after an import, and what to report about them."""
+
+    overrides: tuple[Override, ...]
+    findings: list[Finding]
+    overwrites: list[str]
+
+
+def plan_overrides(tool: str, plan: ImportPlan, stored: Sequence[Override], now: datetime) -> OverridePlan:
+    """Replace the overrides from the same tool. If there are too many, those that begin first are imported."""
+    schedules = plan.routes.get("schedules", {})
+    others = {name for name, each in schedules.items() if not each.get(ORIGIN, "").startswith(f"{tool} ")}
+    others -= set(plan.schedules.values())
+    earlier = [each for each in stored if is_imported(each) and each.ends_at > now]
+    kept = [each for each in earlier if each.schedule in others]
+    room = room_for_overrides([*kept, *(each for each in stored if not is_imported(each))], now)
+    left_out = sorted(plan.overrides, key=lambda each: each.starts_at)[room:]
+    left_out_ids = {each.id for each in left_out}
+    overrides = (*kept, *(each for each in plan.overrides if each.id not in left_out_ids))
+    remaining = {each.id for each in overrides}
+    overwrites = [
+        f"This imported override would be removed: {each.summary}." for each in earlier if each.id not in remaining
+    ]
+    findings = [
+        Finding(
+            kind="schedule",
+            subject=schedule,
+            problem=f"The import left out {counted(number, 'override')}, because the limit is {MAX_OVERRIDES:,}.",
+            advice="The earliest overrides were imported. Import again when some of them have ended.",
+        )
+        for schedule, number in Counter(each.schedule for each in left_out).items()
+    ]
+    return OverridePlan(overrides, findings, overwrites)

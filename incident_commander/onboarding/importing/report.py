@@ -1,0 +1,160 @@
+"""Describes the result of an import for the On call page, the command line and the downloaded report."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+from ...domain.base import Value
+from ...domain.texts.wording import counted
+from ...paging.schedules.wording import people_text, period_text
+from .comparison import ScheduleComparison
+from .model import Finding
+from .sources.source import COMPARED_PERIOD
+
+_KINDS = {
+    "account": "Account",
+    "rule": "Routing rules",
+    "escalation": "Escalations",
+    "schedule": "Schedules",
+    "person": "People",
+    "team": "Teams",
+    "heartbeat": "Heartbeats",
+}
+"""The heading for each kind of finding, in the order of the report."""
+
+
+class Problem(Value):
+    """A problem, and the names of all objects that have it."""
+
+    subjects: tuple[str, ...]
+    text: str
+
+
+class FindingGroup(Value):
+    """The findings about one kind of object that have the same remedy."""
+
+    title: str
+    problems: tuple[Problem, ...]
+    advice: str
+
+
+class Proof(Value):
+    """The comparison of our shifts with the old tool's.
+
+    Attributes:
+        is_complete: Whether all shifts were compared and are identical.
+        time_zones: The zones in which `differences` state their times.
+    """
+
+    verdict: str
+    is_complete: bool
+    differences: tuple[str, ...]
+    not_compared: tuple[str, ...]
+    time_zones: frozenset[str]
+
+
+class Report(Value):
+    """Everything that an admin should know before saving an import.
+
+    Attributes:
+        counts: The number of imported objects, by a heading such as `People`.
+        changes: What would be added, changed and removed. It is empty if nothing would change.
+        urgent, other: The findings that affect paging, and the rest.
+        to_confirm: Everything that would be overwritten, and the other effects that need a confirmation.
+        warnings: Probable mistakes in the resulting routes.
+    """
+
+    tool: str
+    read_at: datetime
+    counts: dict[str, int]
+    changes: tuple[str, ...]
+    proof: Proof
+    urgent: tuple[FindingGroup, ...]
+    other: tuple[FindingGroup, ...]
+    to_confirm: tuple[str, ...]
+    warnings: tuple[str, ...]
+
+    def text(self) -> str:
+        """Return the whole report as plain text, without the control characters that names can contain."""
+        sections = {
+            "Summary": _bullets(f"{heading}: {number:,}" for heading, number in self.counts.items()),
+            "Changes": _bullets(self.changes or ["Nothing would change."]),
+            "Comparison of shifts": [
+                self.proof.verdict,
+                *_bullets((*self.proof.differences, *self.proof.not_compared)),
+            ],
+            "Findings that affect paging": list(_group_lines(self.urgent)),
+            "Other findings": list(_group_lines(self.other)),
+            "Warnings": _bullets(self.warnings),
+            "Changes that need your confirmation": _bullets(self.to_confirm),
+        }
+        lines = [f"Import from {self.tool}, read on {self.read_at:%d %b %Y at %H:%M} UTC"]
+        for title, content in sections.items():
+            lines += ["", title, "-" * len(title), *content] if content else []
+        return "".join("".join(each if each.isprintable() else " " for each in line) + "\n" for line in lines)
+
+
+def proof_of(
+    tool: str, comparisons: Sequence[ScheduleComparison], zones: Mapping[str, ZoneInfo], now: datetime
+) -> Proof:
+    """Describe the comparisons. `zones` has the time zone of each schedule that was compared."""
+    differences = tuple(
+        f"{each.schedule}, {period_text(one.starts_at, one.ends_at, zones[each.schedule], now)}: "
+        f"{people_text(one.there)} in {tool}, but {people_text(one.here)} here. {one.cause}".strip()
+        for each in comparisons
+        for one in each.differences
+    )
+    skipped = tuple(
+        f"{each.schedule} was not compared. {each.not_compared}" for each in comparisons if each.not_compared
+    )
+    shifts, identical = sum(each.shifts for each in comparisons), sum(each.identical for each in comparisons)
+    verdict = _verdict(shifts, identical)
+    if skipped:
+        verdict += f" {counted(len(skipped), 'schedule')} could not be compared."
+    is_complete = shifts > 0 and not differences and not skipped
+    return Proof(
+        verdict=verdict,
+        is_complete=is_complete,
+        differences=differences,
+        not_compared=skipped,
+        time_zones=frozenset(each.key for each in zones.values()),
+    )
+
+
+def grouped(findings: Iterable[Finding]) -> tuple[FindingGroup, ...]:
+    """Group findings by their kind and their advice, and list each problem once."""
+    groups: dict[tuple[str, str], dict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
+    for finding in sorted(findings, key=lambda each: list(_KINDS).index(each.kind)):
+        groups[finding.kind, finding.advice][finding.problem].append(finding.subject)
+    return tuple(
+        FindingGroup(
+            title=_KINDS[kind],
+            problems=tuple(Problem(subjects=tuple(subjects), text=text) for text, subjects in problems.items()),
+            advice=advice,
+        )
+        for (kind, advice), problems in groups.items()
+    )
+
+
+def _verdict(shifts: int, identical: int) -> str:
+    period = f"the next {COMPARED_PERIOD.days} days"
+    if not shifts:
+        return f"No shifts of {period} were compared."
+    if shifts == 1:
+        return f"The only shift of {period} is {'identical' if identical else 'different'}."
+    if shifts == identical:
+        return f"All {shifts:,} shifts of {period} are identical."
+    different = shifts - identical
+    return f"{different:,} of the {shifts:,} shifts of {period} {'is' if different == 1 else 'are'} different."
+
+
+def _bullets(sentences: Iterable[str]) -> list[str]:
+    return [f"- {each}" for each in sentences]
+
+
+def _group_lines(groups: Sequence[FindingGroup]) -> Iterator[str]:
+    for group in groups:
+        yield group.title
+        yield from _bullets(f"{', '.join(each.subjects)}: {each.text}" for each in group.problems)
+        yield f"  What to do: {group.advice}"

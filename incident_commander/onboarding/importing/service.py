@@ -1,0 +1,201 @@
+"""Imports an organisation from another on-call tool, for the On call page and the command line.
+
+An import has three steps: `read_organisation`, which alone sees the API key, `Importer.preview` and `Importer.save`.
+"""
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+from pydantic import Field
+
+from ...domain.base import JsonObject, Value
+from ...domain.override import Override
+from ...domain.texts.messages import as_sentence
+from ...ingest.opsgenie.definitions import definition_of
+from ...ingest.opsgenie.imported_heartbeats import heartbeats_by_name
+from ...paging.on_call.changes import require_confirmation
+from ...paging.on_call.stored_overrides import stored_overrides
+from ...paging.on_call.threads import computed
+from ...paging.routes.documents import routes_of, with_urls
+from ...store.encrypted import EncryptedValues
+from ..routes_editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
+from ..routes_review import Review
+from .client import ImportFailed, connected
+from .comparison import compare_schedule
+from .conversion.heartbeats import plan_heartbeats
+from .conversion.merging import ORIGIN
+from .conversion.overrides import plan_overrides
+from .conversion.plan import ImportPlan, plan_import
+from .model import Organisation
+from .report import Proof, Report, grouped, proof_of
+from .sources.source import ReportProgress, Source
+from .stored import Imported, LastImport, last_import, read_imported
+
+MAX_KEY_CHARACTERS = 1000
+HAS_ROUTES_FILE = (
+    "the import cannot be saved, because the routes come from the file in IC_NOTIFY_FILE. Unset that variable, "
+    "restart, import the file on the On call page, and then run this import again"
+)
+
+
+class Proposal(Value):
+    """An import that waits to be saved. It does not contain the API key.
+
+    Attributes:
+        revision: The revision of the routes that it was merged into.
+        before, after: What imports have stored besides the routes, at the time of the preview and after saving.
+        invited: The people who are linked to a new account. The caller creates these accounts after saving.
+    """
+
+    revision: int
+    routes: JsonObject = Field(repr=False)
+    before: Imported
+    after: Imported
+    invited: tuple[str, ...]
+    report: Report
+
+
+async def read_organisation(
+    source: Source, key: str, now: datetime, report: ReportProgress, *, region: str = "", address: str = ""
+) -> Organisation:
+    """Read an organisation from an address, or else from a region of the tool. Raises ImportFailed."""
+    if not 1 <= len(key.strip()) <= MAX_KEY_CHARACTERS:
+        raise ImportFailed(f"enter an API key of at most {MAX_KEY_CHARACTERS:,} characters")
+    async with connected(source.title, api_address(source, region, address), source.headers(key.strip())) as client:
+        return await source.read(client, now, report)
+
+
+def api_address(source: Source, region: str, address: str) -> str:
+    """Return the address if there is one, or else that of the region or the default region. Raises ImportFailed."""
+    if address.strip():
+        return address
+    if not source.regions:
+        raise ImportFailed(f"enter the address of the {source.title} API")
+    if region and region.upper() not in source.regions:
+        raise ImportFailed(f"the regions of {source.title} are {' and '.join(source.regions)}")
+    return source.regions[region.upper() or next(iter(source.regions))]
+
+
+@dataclass(frozen=True, slots=True)
+class Importer:
+    """Previews and saves imports. `RoutesEditor.undo` reverts them."""
+
+    editor: RoutesEditor
+
+    async def preview(self, organisation: Organisation, *, invite: bool = False) -> tuple[Proposal, Review]:
+        """Merge an organisation into the routes and compare its shifts, without saving, fetching or sending anything.
+
+        Args:
+            invite: Whether to link each imported person who has no account to a new one.
+
+        Raises:
+            RoutingError: The organisation cannot be turned into valid routes.
+        """
+        database, tool = self.editor.database, organisation.tool
+        current, now = await self.editor.current(), database.now()
+        async with database.read() as unit:
+            accounts = [each.name for each in await unit.accounts.all()]
+            before, stored = await read_imported(unit, now), await stored_overrides(unit)
+            pinged = (definition_of(each) for same in (await heartbeats_by_name(unit)).values() for each in same)
+        plan = await computed(lambda: plan_import(organisation, current.routes, now, accounts))
+        invited = _link_accounts(plan, accounts) if invite else ()
+        overrides = plan_overrides(tool, plan, stored, now)
+        active = {each.name for each in pinged if each and each.enabled}
+        heartbeats = plan_heartbeats(organisation, before.heartbeats, active)
+        after = Imported(overrides=overrides.overrides, heartbeats=heartbeats.heartbeats)
+        effect = await self.editor.review(plan.routes, imported=after)
+        findings = (*plan.findings, *overrides.findings, *heartbeats.findings)
+        overwrites = (*plan.overwrites, *overrides.overwrites, *heartbeats.overwrites) if effect.changes else ()
+        read_only = [as_sentence(HAS_ROUTES_FILE)] if current.source == "file" else []
+        report = Report(
+            tool=tool,
+            read_at=now,
+            counts=_counts(organisation, plan, after),
+            changes=effect.sentences,
+            proof=await computed(lambda: _proof(organisation, plan, after.among(stored, now))),
+            urgent=grouped(each for each in findings if each.affects_paging),
+            other=grouped(each for each in findings if not each.affects_paging),
+            to_confirm=(*overwrites, *effect.risks, *effect.side_effects),
+            warnings=(*read_only, *effect.mistakes),
+        )
+        proposal = Proposal(
+            revision=current.revision,
+            routes=plan.routes,
+            before=before,
+            after=after,
+            invited=invited,
+            report=report,
+        )
+        return proposal, effect
+
+    async def save(self, by: str, proposal: Proposal, confirmed: Collection[str]) -> None:
+        """Save the routes, the overrides, the heartbeats and the report in one transaction.
+
+        Args:
+            confirmed: The sentences of `report.to_confirm` that the admin has accepted.
+
+        Raises:
+            ReadOnly, Outdated, Unconfirmed: Nothing was saved.
+        """
+        if self.editor.notifications.has_routes_file:
+            raise ReadOnly(HAS_ROUTES_FILE)
+        require_confirmation(proposal.report.to_confirm, confirmed)
+        database, report = self.editor.database, proposal.report
+        async with database.read() as unit:
+            encrypted = EncryptedValues(database, unit).encrypt(report.text().encode())
+        last = LastImport(
+            tool=report.tool, by=by, at=database.now(), proof=report.proof.verdict, encrypted_report=encrypted
+        )
+        after = proposal.after.updated({"last": last})
+        try:
+            await self.editor.save_import(by, proposal.revision, proposal.routes, proposal.before, after, confirmed)
+        except Unconfirmed:  # it has effects that the preview did not show, for example after a new override
+            raise Outdated from None
+
+    async def last_report(self) -> str:
+        """Return the report of the last import that was saved. Raises ValueError if there is none."""
+        async with self.editor.database.read() as unit:
+            if (last := await last_import(unit)) is None:
+                raise ValueError("no import has been saved")
+            return last.report(self.editor.database, unit)
+
+
+def _link_accounts(plan: ImportPlan, accounts: Sequence[str]) -> tuple[str, ...]:
+    """Give each imported person without an account one with their name. A name that is in use is never linked."""
+    people, taken = plan.routes["people"], {each.casefold() for each in accounts}
+    names = dict.fromkeys(plan.people.values())
+    invited = tuple(name for name in names if not people[name].get("account") and name.casefold() not in taken)
+    for name in invited:
+        people[name]["account"] = name
+    return invited
+
+
+def _counts(organisation: Organisation, plan: ImportPlan, after: Imported) -> dict[str, int]:
+    origins = [each.get(ORIGIN, "") for each in plan.routes.get("teams", {}).values()]
+    schedules = set(plan.schedules.values())
+    return {
+        "People": len(set(plan.people.values())),
+        "Teams": sum(each.startswith(f"{organisation.tool} team ") for each in origins),
+        "Schedules": len(schedules),
+        "Routes": sum(each.get(ORIGIN) == organisation.tool for each in plan.routes["routes"]),
+        "Overrides": sum(each.schedule in schedules for each in after.overrides),
+        "Heartbeats": sum(each.tool == organisation.tool for each in after.heartbeats.values()),
+    }
+
+
+def _proof(organisation: Organisation, plan: ImportPlan, overrides: Sequence[Override]) -> Proof:
+    def as_url(url: str, key: str) -> str:  # a calendar's placeholder is not valid as it is
+        return "https://saved.invalid/" if key.startswith("schedules.") else url
+
+    routes = routes_of(with_urls(plan.routes, as_url))
+    start, end = organisation.compared_from, organisation.compared_until
+    comparisons = [
+        compare_schedule(old, plan.schedules.get(old.id, ""), plan.people, routes, overrides, start, end).updated(
+            {"schedule": plan.schedules.get(old.id, old.name)}
+        )
+        for old in organisation.schedules
+    ]
+    zones = {name: ZoneInfo(each.time_zone or "UTC") for name, each in routes.schedules.items()}
+    return proof_of(organisation.tool, comparisons, zones, start)

@@ -1,0 +1,96 @@
+"""Stores the overrides, the heartbeats and the report of an import, in the transaction that saves its routes."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
+
+from ...domain.base import Value
+from ...domain.override import Override
+from ...domain.texts.wording import counted
+from ...ingest.opsgenie.imported_heartbeats import ImportedHeartbeat, imported_heartbeats, store_imported_heartbeats
+from ...paging.on_call.stored_overrides import store_overrides, stored_overrides
+from ...store import Database, Unit
+from ...store.encrypted import EncryptedValues
+from .conversion.schedules import is_imported
+
+_LAST_IMPORT = "last import"
+
+
+class LastImport(Value):
+    """The last import that was saved and not undone. Its report is encrypted, because it can contain addresses."""
+
+    tool: str
+    by: str
+    at: datetime
+    proof: str
+    encrypted_report: str
+
+    def report(self, database: Database, unit: Unit) -> str:
+        """Return the text of the report. Raises Unreadable."""
+        return EncryptedValues(database, unit).decrypt(self.encrypted_report, bytes.decode)
+
+
+class Imported(Value):
+    """Everything that imports have stored besides the routes. `overrides` has only those that have not ended."""
+
+    overrides: tuple[Override, ...] = ()
+    heartbeats: dict[str, ImportedHeartbeat] = {}
+    last: LastImport | None = None
+
+    def among(self, stored: Sequence[Override], now: datetime) -> list[Override]:
+        """Return all overrides, with these as the imported ones. Those that people added take precedence."""
+        ended = [each for each in stored if is_imported(each) and each.ends_at <= now]
+        pending = [each for each in self.overrides if each.ends_at > now]
+        return [*ended, *pending, *(each for each in stored if not is_imported(each))]
+
+    def changes_since(self, before: "Imported", now: datetime) -> list[str]:
+        """Describe the differences in phrases such as `added: 3 imported overrides`."""
+        old, new = ({one.id: one for one in each.overrides if one.ends_at > now} for each in (before, self))
+        overrides = list(_changes("imported override", old, new))
+        if not overrides and list(old) != list(new):
+            overrides = ["changed: the order of imported overrides"]
+        return [*overrides, *_changes("imported heartbeat", before.heartbeats, self.heartbeats)]
+
+
+class Undo(Value):
+    """What is needed to revert an import: the state before it, and the IDs of the imported overrides after it."""
+
+    before: Imported
+    override_ids: frozenset[str]
+
+    def applied_to(self, current: Imported) -> Imported:
+        """Return the earlier state, without the overrides that people have removed since the import."""
+        removed = self.override_ids - {each.id for each in current.overrides}
+        return self.before.updated(
+            {"overrides": tuple(each for each in self.before.overrides if each.id not in removed)}
+        )
+
+
+async def read_imported(unit: Unit, now: datetime) -> Imported:
+    """Return what imports have stored."""
+    overrides = tuple(each for each in await stored_overrides(unit) if is_imported(each) and each.ends_at > now)
+    return Imported(overrides=overrides, heartbeats=await imported_heartbeats(unit), last=await last_import(unit))
+
+
+async def last_import(unit: Unit) -> LastImport | None:
+    """Return the last import, or None if there is none."""
+    stored = await unit.values.document(_LAST_IMPORT)
+    return None if stored is None else LastImport.model_validate_json(stored)
+
+
+async def write_imported(unit: Unit, imported: Imported, now: datetime) -> None:
+    """Replace what imports have stored. Overrides that people added and heartbeats that they resumed are kept."""
+    await store_overrides(unit, imported.among(await stored_overrides(unit), now), now)
+    await store_imported_heartbeats(unit, imported.heartbeats)
+    if imported.last is None:
+        await unit.values.delete(_LAST_IMPORT)
+    else:
+        await unit.values.put_document(_LAST_IMPORT, imported.last.model_dump_json())
+
+
+def _changes(what: str, old: Mapping[str, object], new: Mapping[str, object]) -> Iterator[str]:
+    numbers = {
+        "added": len(new.keys() - old.keys()),
+        "changed": sum(old[key] != new[key] for key in old.keys() & new.keys()),
+        "removed": len(old.keys() - new.keys()),
+    }
+    yield from (f"{verb}: {counted(number, what)}" for verb, number in numbers.items() if number)

@@ -1,0 +1,43 @@
+"""The part of the editor's preview that describes an import: its size, the comparison of shifts, and the findings."""
+
+import reflex as rx
+
+from ...views.on_call.imports import GroupRow, ReportView
+from ..components.panels import event_button, expandable, fact, first_rows, muted, rows
+from .import_state import ImportState
+
+_DIFFERENCES_SHOWN = 5
+
+
+def import_report(report: ReportView) -> rx.Component:
+    """Render the report, with what affects paging first."""
+    proof = rx.el.div(
+        rx.el.p(rx.el.strong(report.verdict)),
+        first_rows(report.differences, rx.el.li, _DIFFERENCES_SHOWN),
+        first_rows(report.not_compared, rx.el.li, _DIFFERENCES_SHOWN),
+        class_name="on-call-problems",
+        data_proven=rx.cond(report.is_proven, "yes", "no"),
+    )
+    return rx.fragment(
+        rx.el.dl(
+            rx.foreach(report.counts, lambda each: fact(each.heading, each.number)),
+            class_name="import-counts",
+        ),
+        proof,
+        rows(report.urgent, _group, heading=rx.el.h3("Findings that affect paging"), class_name="import-findings"),
+        rx.cond(report.other, expandable(report.other_title, rows(report.other, _group, class_name="import-findings"))),
+        rx.cond(report.unlisted != "", muted(report.unlisted)),
+    )
+
+
+def download_button() -> rx.Component:
+    return event_button("Download the full report", on_click=ImportState.download_preview)
+
+
+def _group(group: GroupRow) -> rx.Component:
+    return rx.el.li(
+        rx.el.h4(group.title),
+        rx.foreach(group.problems, lambda each: rx.el.p(rx.el.strong(each.subjects), ": ", each.text)),
+        rx.cond(group.more != "", muted(group.more)),
+        muted("What to do: ", group.advice),
+    )

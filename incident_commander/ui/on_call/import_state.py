@@ -1,0 +1,181 @@
+"""The event handlers that read an organisation from another on-call tool, and resume its heartbeats."""
+
+import asyncio
+import logging
+from collections import defaultdict
+from collections.abc import Awaitable
+from zoneinfo import ZoneInfo
+
+import reflex as rx
+from reflex.event import EventSpec
+
+from ...domain.texts.reader_zone import reading_in
+from ...domain.texts.wording import counted
+from ...ingest.opsgenie.imported_heartbeats import resume_heartbeat
+from ...onboarding.importing.client import ImportFailed
+from ...onboarding.importing.model import Organisation
+from ...onboarding.importing.service import Importer, Proposal, read_organisation
+from ...onboarding.importing.sources.catalogue import SOURCES
+from ...onboarding.importing.sources.source import Progress
+from ...onboarding.routes_review import Review as Effect
+from ...views.on_call.imports import report_view, shortened
+from ...views.operations import Operations
+from ..operator import TOAST, act, zone_of
+from .editor_state import EDIT, ORGANISATION, Editing, EditorState, Review, editor_of, review_of
+from .state import Form, apply_change
+from .times import in_reader_zone, schedule_zones
+
+RESUME, DOWNLOAD = f"{TOAST}resume a heartbeat", "download the report"
+POLL_SECONDS = 0.3
+"""How often a running import shows its progress, and checks whether it was cancelled."""
+READING_PERCENT = 90
+"""The part of the progress bar that stands for reading. The rest is for comparing."""
+
+log = logging.getLogger(__name__)
+
+
+class _Cancelled(Exception):
+    """The admin has stopped the import, or closed its dialog."""
+
+
+class ImportState(EditorState):
+    """The import that an admin has started. Reflex stores this state, so it must never hold the API key.
+
+    Attributes:
+        step: What the running import is doing. It is empty if none is running.
+    """
+
+    tool: str = next(iter(SOURCES))
+    step: str = ""
+    percent: int = 0
+
+    @rx.event()
+    def open_form(self) -> None:
+        """Show the form for an import in the editor's dialog."""
+        self.editing = Editing(kind=ORGANISATION, title="Import from another tool")
+        self.review, self._proposed, self.step = Review(), "", ""
+
+    @rx.event()
+    def choose_tool(self, tool: str) -> None:
+        if tool in SOURCES:
+            self.tool = tool
+
+    @rx.event()
+    def stop(self) -> None:
+        """Cancel the running import, and show the form again."""
+        self.step = ""
+
+    @rx.event(background=True)
+    async def start(self, form: Form) -> None:
+        """Read the organisation and show its preview. Nothing is saved."""
+
+        async def work(operations: Operations, _: str) -> str:
+            async with self:
+                self.step, self.percent = "Connecting", 0
+            try:
+                await _preview(
+                    self, operations, defaultdict(str, {name: str(each or "") for name, each in form.items()})
+                )
+            except ImportFailed as error:
+                raise ValueError(f"{error}. Nothing was changed.") from None
+            except _Cancelled:
+                log.info("the import was cancelled")
+            finally:
+                async with self:
+                    self.step = ""
+            return ""
+
+        await act(self, EDIT, work)
+
+    @rx.event()
+    def download_preview(self) -> EventSpec | None:
+        """Download the whole report of the import that is being reviewed."""
+        proposal = self._proposed_import()
+        return _download(proposal.report.text()) if proposal else None
+
+    @rx.event(background=True)
+    async def download_saved(self) -> EventSpec | None:
+        """Download the report of the last import that was saved."""
+        reports = []
+
+        async def work(operations: Operations, _: str) -> str:
+            reports.append(await Importer(editor_of(operations)).last_report())
+            return ""
+
+        await act(self, DOWNLOAD, work)
+        return _download(reports[0]) if reports else None
+
+    @rx.event(background=True)
+    async def resume_heartbeat(self, form: Form) -> None:
+        """Start to monitor an imported heartbeat, with the interval in the form."""
+
+        async def change(operations: Operations, _: str, form: Form) -> str:
+            if not form["minutes"].isdecimal():
+                raise ValueError("enter the interval as a whole number of minutes")
+            async with operations.database.write() as unit:
+                now = operations.database.now()
+                resumed = await resume_heartbeat(unit, form["fingerprint"], int(form["minutes"]), now)
+            return f"The heartbeat {resumed.name} is now monitored."
+
+        await apply_change(self, RESUME, form, change)
+
+
+async def _preview(state: ImportState, operations: Operations, form: Form) -> None:
+    if (source := SOURCES.get(form["tool"])) is None:
+        raise ValueError("choose a tool")
+    progress = [Progress("Connecting", 0)]
+    now = operations.database.now()
+    reading = read_organisation(
+        source, form["key"], now, progress.append, region=form["region"], address=form["address"]
+    )
+    organisation = await _watched(state, reading, progress)
+    async with state:
+        _show(state, Progress("Comparing the shifts", 1))
+    proposal, effect = await Importer(editor_of(operations)).preview(organisation, invite=bool(form["invite"]))
+    with reading_in(zone_of(state)):
+        review = _review(proposal, effect, operations)
+    sealed = operations.database.cipher.encrypt(proposal.model_dump_json(by_alias=True).encode()).decode("ascii")
+    async with state:
+        _show(state, Progress("Done", 1))
+        state.editing = state.editing.updated({"title": f"Import from {source.title}"})
+        state.review, state._proposed = review, sealed
+
+
+async def _watched(state: ImportState, reading: Awaitable[Organisation], progress: list[Progress]) -> Organisation:
+    """Wait for an organisation while showing the latest progress. Cancelling stops all requests."""
+    task = asyncio.ensure_future(reading)
+    try:
+        while not task.done():
+            async with state:
+                _show(state, progress[-1])
+            await asyncio.wait([task], timeout=POLL_SECONDS)
+        return task.result()
+    finally:
+        task.cancel()
+
+
+def _show(state: ImportState, progress: Progress) -> None:
+    if not state.step or state.editing.kind != ORGANISATION:
+        raise _Cancelled
+    state.step, state.percent = progress.step, round(READING_PERCENT * progress.share)
+
+
+def _review(proposal: Proposal, effect: Effect, operations: Operations) -> Review:
+    report, now, routing = proposal.report, operations.database.now(), operations.notifications.routing
+    zones = schedule_zones(routing) | set(map(ZoneInfo, report.proof.time_zones))
+    view = report_view(report)
+    # The counts already describe the first import, in which everything is added.
+    summary = list(report.changes if routing.file else ()) if report.changes else ["Nothing would change."]
+    if proposal.invited:
+        summary.append(f"Saving creates {counted(len(proposal.invited), 'invitation')} with the responder role.")
+    shown = {
+        "report": view.updated({"differences": [in_reader_zone(each, zones, now) for each in view.differences]}),
+        "summary": summary,
+        "risks": [in_reader_zone(each, zones, now) for each in shortened(report.to_confirm)],
+        "warnings": [in_reader_zone(each, zones, now) for each in shortened(report.warnings)],
+    }
+    return review_of(ORGANISATION, effect, {}, now).updated(shown)
+
+
+def _download(report: str) -> EventSpec:
+    return rx.download(data=report.encode(), filename="import-report.txt", mime_type="text/plain")

@@ -1,0 +1,129 @@
+"""The form that starts an import from another on-call tool, its progress, and the panel of the last import."""
+
+import reflex as rx
+
+from ...onboarding.importing.service import MAX_KEY_CHARACTERS
+from ...onboarding.importing.sources.catalogue import SOURCES
+from ...onboarding.importing.sources.source import Source
+from ...views.on_call.imports import HeartbeatRow
+from ..components.dialogs import opener
+from ..components.operator import (
+    checkbox,
+    choice,
+    control_form,
+    field,
+    for_operators,
+    form_dialog,
+    may,
+    outcome,
+    submit,
+)
+from ..components.panels import event_button, first_rows, muted, panel
+from .editor_state import EDIT, ORGANISATION, EditorState
+from .import_state import DOWNLOAD, RESUME, ImportState
+from .state import OnCallState
+
+_HEARTBEATS_SHOWN = 5
+
+
+def import_button(style: str = "quiet-button") -> rx.Component:
+    """Render the button that opens the form, for admins. With a routes file, they can still see the preview."""
+    return rx.cond(may("administer"), opener("Import from another tool", "editor", style, ImportState.open_form))
+
+
+def import_offer() -> rx.Component:
+    """Render the invitation to import, for a team without routes."""
+    return panel(
+        "Moving from Opsgenie, PagerDuty or Grafana OnCall?",
+        rx.el.p(
+            "Import your people, schedules and escalations with an API key. You review everything before it is saved."
+        ),
+        for_operators(import_button("primary"), to="import", right="administer"),
+        name="import-offer",
+    )
+
+
+def import_form() -> rx.Component:
+    """Render the form and the progress in the editor's dialog. The key leaves the page together with the form."""
+    tools = [(each.name, each.title) for each in SOURCES.values()]
+    key = rx.el.input(
+        name="key",
+        type="password",
+        required=True,
+        auto_complete="new-password",
+        auto_focus=True,
+        max_length=MAX_KEY_CHARACTERS,
+    )
+    form = control_form(
+        choice("Tool", "tool", tools, value=ImportState.tool, on_change=ImportState.choose_tool),
+        *(rx.cond(ImportState.tool == each.name, _region(each)) for each in SOURCES.values() if each.regions),
+        rx.el.label(rx.el.span("API key"), key, class_name="wide"),
+        *(rx.cond(ImportState.tool == each.name, _details(each)) for each in SOURCES.values()),
+        checkbox("Invite these people to sign in as responders", name="invite", wide=True),
+        submit("Preview", EDIT),
+        on_submit=ImportState.start,
+        reset=False,
+        hidden=ImportState.step != "",
+    )
+    is_open = (EditorState.editing.kind == ORGANISATION) & (EditorState.review.kind != ORGANISATION)
+    return rx.cond(is_open, rx.fragment(form, rx.cond(ImportState.step != "", _progress())))
+
+
+def last_import_panel() -> rx.Component:
+    """Render the last import with its report and its heartbeats. Only admins receive these."""
+    last = OnCallState.last_import
+    heartbeats = rx.el.div(
+        rx.el.h3("Imported heartbeats"),
+        rx.cond(last.heartbeats_note != "", rx.el.p(last.heartbeats_note, class_name="on-call-problems")),
+        first_rows(last.heartbeats, _heartbeat, _HEARTBEATS_SHOWN),
+    )
+    shown = panel(
+        "Last import",
+        rx.el.p(last.summary),
+        muted(last.proof),
+        event_button("Download the report", on_click=ImportState.download_saved),
+        outcome(DOWNLOAD),
+        rx.cond(last.heartbeats, heartbeats),
+        name="last-import",
+    )
+    return rx.cond(last.summary != "", shown)
+
+
+def resume_dialog() -> rx.Component:
+    return form_dialog(
+        RESUME,
+        "resume-heartbeat",
+        "Resume the heartbeat",
+        ImportState.resume_heartbeat,
+        rx.el.input(type="hidden", name="fingerprint"),
+        field("Heartbeat", "name", wide=False, read_only=True),
+        field("Interval in minutes", "minutes", wide=False, type="number", min=1, required=True),
+        muted("The interval starts now. If it passes without a ping, an alert fires."),
+    )
+
+
+def _region(source: Source) -> rx.Component:
+    return choice("Region", "region", [(name, name) for name in source.regions])
+
+
+def _details(source: Source) -> rx.Component:
+    label = "API address (optional, replaces the region)" if source.regions else "API address"
+    return rx.fragment(
+        muted(f"{source.key_advice} The key is used only to read, and is never stored."),
+        field(label, "address", type="url", required=not source.regions, spell_check=False),
+    )
+
+
+def _progress() -> rx.Component:
+    return rx.el.div(
+        rx.el.p(ImportState.step, "…", role="status"),
+        rx.el.progress(value=ImportState.percent, max=100, aria_label="Progress of the import"),
+        muted("A large organisation can take several minutes, because the tool limits the rate of requests."),
+        event_button("Stop reading", on_click=ImportState.stop, auto_focus=True),
+        class_name="import-progress",
+    )
+
+
+def _heartbeat(row: HeartbeatRow) -> rx.Component:
+    resume = opener("Resume", "resume-heartbeat", fingerprint=row.fingerprint, name=row.name, minutes=row.minutes)
+    return rx.el.li(rx.el.div(rx.el.strong(row.name), muted(row.status)), rx.cond(row.fingerprint != "", resume))

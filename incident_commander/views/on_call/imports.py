@@ -1,0 +1,157 @@
+"""Shortens the report of an import for the On call page, and lists the imported heartbeats."""
+
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta
+
+from ...domain.base import Value
+from ...domain.texts.messages import some_of
+from ...domain.texts.reader_zone import local_time
+from ...domain.texts.wording import counted
+from ...ingest.opsgenie.alerts import INTEGRATION
+from ...ingest.opsgenie.definitions import Definition, definition_of
+from ...ingest.opsgenie.imported_heartbeats import heartbeats_by_name, imported_heartbeats
+from ...onboarding.importing.conversion.heartbeats import ping_path
+from ...onboarding.importing.report import FindingGroup, Report
+from ...onboarding.importing.stored import last_import
+from ...store import Database, Heartbeat
+
+MAX_LISTED = 100
+"""How many differences, warnings, changes to confirm or heartbeats the page lists."""
+MAX_GROUPS = 30
+MAX_PROBLEMS = 5
+"""How many problems the page lists in one group of findings, and how many names for one problem."""
+MAX_CHARACTERS = 400
+
+
+class CountRow(Value):
+    heading: str
+    number: str
+
+
+class ProblemRow(Value):
+    subjects: str
+    text: str
+
+
+class GroupRow(Value):
+    """Similar findings. `more` says how many are not listed, and is empty if all are."""
+
+    title: str
+    problems: list[ProblemRow]
+    more: str
+    advice: str
+
+
+class ReportView(Value):
+    """The part of a report that the page shows. `tool` is empty if the change is not an import."""
+
+    tool: str = ""
+    counts: list[CountRow] = []
+    is_unchanged: bool = False
+    verdict: str = ""
+    is_proven: bool = False
+    differences: list[str] = []
+    not_compared: list[str] = []
+    urgent: list[GroupRow] = []
+    other: list[GroupRow] = []
+    other_title: str = ""
+    unlisted: str = ""
+
+
+class HeartbeatRow(Value):
+    """An imported heartbeat. `fingerprint` is empty unless it has been pinged and can be resumed."""
+
+    name: str
+    status: str
+    fingerprint: str = ""
+    minutes: str = ""
+    is_active: bool = False
+
+
+class LastImportView(Value):
+    """The last saved import. `summary` is empty if there is none."""
+
+    summary: str = ""
+    proof: str = ""
+    heartbeats: list[HeartbeatRow] = []
+    heartbeats_note: str = ""
+
+
+def report_view(report: Report) -> ReportView:
+    """Return a report with at most a few hundred lines, however large the organisation is."""
+    unlisted = sum(max(0, len(groups) - MAX_GROUPS) for groups in (report.urgent, report.other))
+    return ReportView(
+        tool=report.tool,
+        counts=[CountRow(heading=heading, number=f"{number:,}") for heading, number in report.counts.items()],
+        is_unchanged=not report.changes,
+        verdict=report.proof.verdict,
+        is_proven=report.proof.is_complete,
+        differences=shortened(report.proof.differences),
+        not_compared=shortened(report.proof.not_compared),
+        urgent=[_group_row(each) for each in report.urgent[:MAX_GROUPS]],
+        other=[_group_row(each) for each in report.other[:MAX_GROUPS]],
+        other_title=f"Other findings ({len(report.other):,})",
+        unlisted=f"The full report has {counted(unlisted, 'more group')} of findings." if unlisted else "",
+    )
+
+
+def shortened(sentences: Sequence[str]) -> list[str]:
+    """Return the first sentences, and one that counts the rest."""
+    return [*map(_cut, sentences[:MAX_LISTED]), *filter(None, [_more(len(sentences) - MAX_LISTED)])]
+
+
+async def last_import_view(database: Database) -> LastImportView:
+    """Return the last import, with the heartbeats that can be resumed first and the active ones last."""
+    async with database.read() as unit:
+        if (last := await last_import(unit)) is None:
+            return LastImportView()
+        imported = await imported_heartbeats(unit)
+        pinged = await heartbeats_by_name(unit) if imported else {}
+    rows = [row for name, each in imported.items() for row in _heartbeat_rows(each.definition, pinged.get(name, ()))]
+    rows.sort(key=lambda row: (row.is_active, not row.fingerprint, row.name))
+    paused = len(imported.keys() - {row.name for row in rows if row.is_active})
+    note = f"{counted(paused, 'heartbeat')} {'is' if paused == 1 else 'are'} paused, and cannot page anybody."
+    return LastImportView(
+        summary=f"{last.by} imported from {last.tool} on {_time(last.at)}.",
+        proof=last.proof,
+        heartbeats=rows[:MAX_LISTED],
+        heartbeats_note=note if paused else "",
+    )
+
+
+def _heartbeat_rows(imported: Definition, pinged: Sequence[Heartbeat]) -> Iterator[HeartbeatRow]:
+    name = imported.name
+    if not pinged:
+        yield HeartbeatRow(name=name, status=f"Waiting for its first ping at {ping_path(name)}")
+    for heartbeat in pinged:
+        own = definition_of(heartbeat) or imported
+        key = f"The API key has the hash {heartbeat.alert.annotations[INTEGRATION]}."
+        if own.enabled:
+            state = "Its pings have stopped." if heartbeat.missing else "Active."
+            yield HeartbeatRow(name=name, status=f"{state} {key}", is_active=True)
+            continue
+        ping = f" Last ping on {_time(heartbeat.last_at)}." if heartbeat.received else ""
+        minutes = str(own.period // timedelta(minutes=1)) if own.period else ""
+        fingerprint = heartbeat.alert.fingerprint
+        yield HeartbeatRow(name=name, status=f"Paused.{ping} {key}", fingerprint=fingerprint, minutes=minutes)
+
+
+def _group_row(group: FindingGroup) -> GroupRow:
+    problems = [
+        ProblemRow(subjects=_cut(some_of(each.subjects, MAX_PROBLEMS)), text=_cut(each.text))
+        for each in group.problems[:MAX_PROBLEMS]
+    ]
+    more = _more(len(group.problems) - MAX_PROBLEMS)
+    return GroupRow(title=group.title, problems=problems, more=more, advice=group.advice)
+
+
+def _more(number: int) -> str:
+    return f"The full report lists {number:,} more." if number > 0 else ""
+
+
+def _cut(text: str) -> str:
+    return text if len(text) <= MAX_CHARACTERS else f"{text[:MAX_CHARACTERS]}… (continued in the full report)"
+
+
+def _time(moment: datetime) -> str:
+    return local_time(moment, "%d %b %H:%M")

@@ -1,0 +1,62 @@
+"""An admin moves an organisation over from another on-call tool in the browser."""
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.api.acting import TOKEN
+from tests.e2e.operators import press
+from tests.e2e.test_on_call_editor import COUNT_CLICKS, own  # noqa: F401
+from tests.onboarding.importing.mock_api import KEY, serving
+from tests.onboarding.importing.mock_opsgenie import opsgenie
+from tests.paging.mail_server import mail_server
+
+pytestmark = pytest.mark.e2e
+MAX_CLICKS = 15
+
+
+def fill_in(page, first, *texts):
+    """Click into a field unless it has the focus, and type the texts with the Tab key between them."""
+    if not first.evaluate("field => field === document.activeElement"):
+        first.click()
+    for place, text in enumerate(texts):
+        if place:
+            page.keyboard.press("Tab")
+        page.keyboard.type(text)
+
+
+def test_an_empty_installation_imports_an_organisation_and_sends_a_test_page_within_15_clicks(own, axe):  # noqa: F811
+    server, viewer, _ = own
+    page = viewer.open("/ops/on-call")
+    page.evaluate(COUNT_CLICKS)
+    with serving(opsgenie(40)) as api, mail_server("pager", "s3cret") as smtp:
+        page.locator("#import-offer").get_by_role("button", name="Sign in").click()
+        fill_in(page, page.locator("#operator").get_by_label("Name", exact=True), "Ada")
+        fill_in(page, page.get_by_label("Operator token", exact=True), TOKEN)
+        press(page, "Sign in")
+        expect(page.locator("dialog[open]")).to_have_count(0)
+
+        dialog = press(page, "Connect a mail server")
+        fill_in(
+            page, dialog.get_by_label("Host"), "127.0.0.1", "None", smtp.port, "pager", "s3cret", "pager@example.com"
+        )
+        expect(press(page, "Save")).to_have_count(0)
+
+        fill_in(page, press(page, "Import from another tool").get_by_label("API key"), KEY, api.address)
+        assert axe(page) == []
+        expect(press(page, "Preview")).to_contain_text("shifts of the next 90 days are identical")
+        expect(dialog.locator(".import-counts dd")).to_have_text(["40", "1", "1", "1", "0", "1"])
+        assert (axe(page), smtp.recipients) == ([], [])
+        expect(press(page, "Save")).to_have_count(0)
+
+        page.get_by_role("link", name="People", exact=True).click()
+        person = page.locator("[data-recipient='Person 0']")
+        person.get_by_role("button", name="Send a test page").click()
+        expect(person).to_contain_text("accepted the test page")
+        assert smtp.recipients == ["person0@example.com"]
+    assert page.evaluate("clicks") <= MAX_CLICKS
+
+    with page.expect_download() as download:
+        press(page, "Download the report")
+    assert "/v2/heartbeats/backup/ping" in download.value.path().read_text()
+    stored = b"".join(each.read_bytes() for each in server.data.parent.rglob("*") if each.is_file())
+    assert (KEY.encode() in stored, KEY in page.content(), viewer.errors) == (False, False, [])

@@ -1,0 +1,63 @@
+"""`notify import` and `notify undo`."""
+
+import pytest
+from typer.testing import CliRunner
+
+from incident_commander.cli.notify import app
+from incident_commander.domain.settings import read_settings
+from incident_commander.operating.keys import database_of
+from tests.store.databases import migrate_from_template
+
+from .mock_api import KEY, Reply, serving
+from .mock_pagerduty import pagerduty
+
+
+@pytest.fixture
+def api(tmp_path, monkeypatch):
+    monkeypatch.setenv("IC_DATA_DIR", str(tmp_path))
+    database_of(read_settings())
+    migrate_from_template(read_settings().resolved_database_url())
+    with serving(pagerduty()) as served:
+        yield served
+
+
+def run(api, *options, key=KEY):
+    result = CliRunner().invoke(
+        app, ["import", "pagerduty", "--url", api.address, *options], env={"IMPORT_API_KEY": key}
+    )
+    assert not key or key not in result.output
+    return result.exit_code, result.output
+
+
+def test_an_import_is_saved_only_on_request_and_can_be_undone(api):
+    code, output = run(api)
+    assert (code, "are identical." in output, "Nothing was saved." in output) == (0, True, True)
+    assert "The import was saved." in run(api, "--save", "--yes")[1]
+    assert "Nothing would change" in run(api, "--save")[1]
+    assert CliRunner().invoke(app, ["undo"]).exit_code == 2
+    assert "The last change was undone." in CliRunner().invoke(app, ["undo", "--yes"]).output
+    assert "person Person 0" in run(api)[1]
+
+
+def test_overwriting_needs_a_confirmation(api):
+    run(api, "--save", "--yes")
+    api.paths = pagerduty(time_zone="Asia/Tokyo").paths
+    code, output = run(api, "--save")
+    assert (code, "Changes that need your confirmation" in output, "with --yes" in output) == (2, True, True)
+
+
+def test_a_missing_key_a_wrong_key_and_a_rate_limit_are_explained(api):
+    assert run(api, key="")[0] == 2
+    code, output = run(api, "--save", key="a-wrong-key")
+    assert (code, "did not accept the API key" in output) == (1, True)
+    api.paths["/services"] = Reply({}, 429, {"Retry-After": "900"})
+    code, output = run(api, "--save")
+    assert (code, "rate limit" in output) == (1, True)
+
+
+def test_with_a_routes_file_the_preview_works_and_saving_is_explained(api, tmp_path, monkeypatch):
+    (tmp_path / "routes.toml").write_text('people.ana.notify = "json://ana.example"\n[[routes]]\nnotify = "ana"')
+    monkeypatch.setenv("IC_NOTIFY_FILE", str(tmp_path / "routes.toml"))
+    assert run(api)[0] == 0
+    code, output = run(api, "--save")
+    assert (code, "Nothing was saved: the import cannot be saved" in output) == (2, True)

@@ -1,0 +1,208 @@
+"""An import is previewed, saved, repeated and undone, together with its overrides and heartbeats."""
+
+import json
+from datetime import timedelta
+from unittest.mock import AsyncMock, patch
+
+import pytest
+
+from incident_commander.domain.base import utc_now
+from incident_commander.ingest.opsgenie.definitions import missed_alert
+from incident_commander.ingest.opsgenie.imported_heartbeats import heartbeats_by_name, resume_heartbeat
+from incident_commander.onboarding.importing import model
+from incident_commander.onboarding.importing.service import Importer, Proposal, read_organisation
+from incident_commander.onboarding.importing.sources.catalogue import SOURCES
+from incident_commander.onboarding.routes_editor import Outdated, Unconfirmed
+from incident_commander.paging.on_call.notices import send_notices
+from incident_commander.paging.on_call.stored_overrides import stored_overrides
+from incident_commander.paging.routes.routing import RouteCriteria
+from incident_commander.views.on_call.imports import last_import_view, report_view
+from tests.paging.on_call.rotations import page_with, routes
+
+from .mock_api import KEY, serving
+from .mock_opsgenie import opsgenie
+
+SCHEDULE = "Payments schedule"
+
+
+class Move:
+    """An installation, and the organisation that it imports."""
+
+    def __init__(self, page, organisation):
+        self.page, self.organisation = page, organisation
+        self.importer, self.database = Importer(page.editor), page.editor.database
+        self.job = page.team.visitor(Authorization="GenieKey the-job")
+
+    def set_overrides(self, *days):
+        """Put a person from outside the rotation on call for each of these days in the old tool."""
+        midnight = utc_now().replace(hour=0, minute=0, second=0, microsecond=0)
+        overrides = tuple(
+            model.Override(people=("u3",), starts_at=midnight + timedelta(day), ends_at=midnight + timedelta(day + 1))
+            for day in days
+        )
+        schedule = self.organisation.schedules[0].updated({"overrides": overrides})
+        self.organisation = self.organisation.updated({"schedules": (schedule,)})
+
+    async def preview(self, **options):
+        proposal, _ = await self.importer.preview(self.organisation, **options)
+        return Proposal.model_validate_json(proposal.model_dump_json(by_alias=True))  # as the page keeps it
+
+    async def save(self):
+        proposal = await self.preview()
+        await self.importer.save("Ada", proposal, proposal.report.to_confirm)
+        await self.page.team.commander.overrides.load()
+        return proposal.report
+
+    async def undo(self):
+        await self.page.editor.undo("Ada", (await self.page.editor.current()).revision, confirm=True)
+
+    async def state(self):
+        async with self.database.read() as unit:
+            overrides = await stored_overrides(unit)
+        return (await self.page.editor.current()).routes, overrides, await last_import_view(self.database)
+
+    async def ping(self):
+        (await self.job.get("/v2/heartbeats/backup/ping")).raise_for_status()
+        return (await self.job.get("/v2/heartbeats/backup")).json()["data"]
+
+
+@pytest.fixture
+async def move(tmp_path):
+    with serving(opsgenie(4)) as api:
+        organisation = await read_organisation(SOURCES["opsgenie"], KEY, utc_now(), lambda _: None, address=api.address)
+    async with page_with(tmp_path, None) as page:
+        yield Move(page, organisation)
+
+
+async def test_a_preview_proves_the_shifts_and_changes_nothing(move):
+    before, report = await move.state(), (await move.preview()).report
+    assert report.counts == {"People": 4, "Teams": 1, "Schedules": 1, "Routes": 1, "Overrides": 0, "Heartbeats": 1}
+    assert report.proof.is_complete
+    assert report.proof.verdict.endswith("shifts of the next 90 days are identical.")
+    assert "/v2/heartbeats/backup/ping" in report.text()
+    assert await move.state() == before
+
+
+async def test_each_difference_is_reported_and_the_page_shortens_long_lists(move):
+    move.set_overrides(*range(2, 88, 2))  # the mock's final schedule does not have them
+    report = (await move.preview()).report
+    assert "different" in report.proof.verdict
+    assert "in Opsgenie, but Person 3 here." in report.proof.differences[0]
+    with patch("incident_commander.views.on_call.imports.MAX_LISTED", 3):
+        assert report_view(report).differences[3:] == [
+            f"The full report lists {len(report.proof.differences) - 3} more."
+        ]
+    assert all(each in report.text() for each in report.proof.differences)
+
+
+async def test_importing_again_changes_nothing_and_the_report_is_kept(move):
+    move.set_overrides(0, 5)
+    report, saved = await move.save(), await move.state()
+    again = await move.save()
+    assert (again.changes, again.to_confirm, await move.state()) == ((), (), saved)
+    assert "Nothing would change." in again.text()
+    assert await move.importer.last_report() == report.text()
+
+
+async def test_an_undo_restores_the_earlier_import_and_keeps_what_people_added(move):
+    empty = await move.state()
+    move.set_overrides(3, 5)
+    await move.save()
+    first_routes, first_overrides, first_import = await move.state()
+    move.set_overrides(5, 7)
+    move.organisation = move.organisation.updated({"heartbeats": ()})
+    proposal = await move.preview()
+    assert [each.split(" would be")[0] for each in proposal.report.to_confirm[:2]] == [
+        "This imported override",
+        "The imported heartbeat backup",
+    ]
+    with pytest.raises(Unconfirmed):
+        await move.importer.save("Ada", proposal, ())
+    await move.save()
+    own = await move.page.override("Person 3", days=(20, 21), schedule=SCHEDULE, confirmed=None)
+    assert len((await move.state())[1]) == 3
+
+    await move.undo()
+    document, overrides, last = await move.state()
+    assert (document, overrides[:-1], overrides[-1].id, last) == (first_routes, first_overrides, own.id, first_import)
+    await move.undo()
+    assert await move.state() == (None, overrides[-1:], empty[2])
+
+
+async def test_a_failure_in_the_transaction_changes_nothing(move):
+    move.set_overrides(3)
+    before = await move.state()
+    with (
+        patch("incident_commander.onboarding.routes_editor.append", side_effect=TimeoutError),
+        pytest.raises(TimeoutError),
+    ):
+        await move.save()
+    assert await move.state() == before
+
+
+async def test_a_concurrent_edit_of_the_routes_or_of_an_imported_override_is_detected(move):
+    move.set_overrides(3)
+    proposal = await move.preview()
+    await move.page.save(routes(), confirmed=None)
+    with pytest.raises(Outdated):
+        await move.importer.save("Ada", proposal, proposal.report.to_confirm)
+    await move.save()
+    move.set_overrides(3, 5)
+    proposal = await move.preview()
+    await move.page.team.commander.overrides.remove("Ben", proposal.before.overrides[0].id)
+    with pytest.raises(Outdated):
+        await move.importer.save("Ada", proposal, proposal.report.to_confirm)
+
+
+async def test_overrides_past_the_limit_are_reported(move):
+    move.set_overrides(9, 3, 6)
+    with patch("incident_commander.paging.on_call.stored_overrides.MAX_OVERRIDES", 2):
+        report = await move.save()
+    assert (report.counts["Overrides"], "left out 1 override" in report.text()) == (2, True)
+
+
+async def test_saving_sends_no_notice_but_a_later_handover_does(move):
+    notifications = move.page.editor.notifications
+    with patch.object(notifications, "tell", AsyncMock()) as tell:
+        for days in ((), (0, 1)):
+            move.set_overrides(*days)
+            await move.save()
+            await send_notices(move.database, notifications)
+        assert (move.page.on_call(SCHEDULE), tell.await_count) == ("Person 3", 0)
+        await send_notices(move.database, notifications, utc_now() + timedelta(days=3))
+        assert tell.await_count == 2
+
+
+async def test_a_heartbeat_is_paused_until_it_is_resumed_and_then_alerts_its_team(move):
+    await move.page.save(routes(), confirmed=None)
+    await move.save()
+    assert "Waiting for its first ping" in (await move.state())[2].heartbeats[0].status
+    pinged = await move.ping()
+    assert (pinged["enabled"], pinged["interval"], pinged["intervalUnit"]) == (False, 25, "hours")
+    (row,) = (await move.state())[2].heartbeats
+    async with move.database.write() as unit:
+        await resume_heartbeat(unit, row.fingerprint, 90, utc_now())
+        (heartbeat,) = (await heartbeats_by_name(unit))["backup"]
+    criteria = RouteCriteria.of(missed_alert(heartbeat, utc_now()))
+    assert move.page.routing.route_for(criteria, utc_now()).notify == (SCHEDULE,)
+    assert (await move.save()).changes == ()
+    await move.undo()
+    pinged = await move.ping()
+    assert (pinged["enabled"], pinged["interval"]) == (True, 90)
+
+
+async def test_an_undo_removes_a_paused_heartbeat_and_an_import_leaves_an_active_one_alone(move):
+    await move.save()
+    await move.ping()
+    await move.undo()
+    assert (await move.job.get("/v2/heartbeats")).json()["data"] == {"heartbeats": []}
+    await move.ping()
+    assert "already active here" in (await move.save()).text()
+    pinged = await move.ping()
+    assert (pinged["enabled"], "interval" in pinged) == (True, False)
+
+
+async def test_people_are_linked_to_accounts_only_on_request(move):
+    assert '"account"' not in json.dumps((await move.preview()).routes)
+    proposal = await move.preview(invite=True)
+    assert (len(proposal.invited), proposal.routes["people"]["Person 0"]["account"]) == (4, "Person 0")
