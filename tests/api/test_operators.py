@@ -40,7 +40,10 @@ OPEN = {
 }
 """What changes something and needs no token: alerts and changes from machines, practice runs, signing in and out."""
 STRANGERS: tuple[dict[str, str], ...] = ({}, {"Authorization": "Bearer wrong"}, {"Authorization": "Basic YWRhOmFkYQ=="})
-SIGNED = {("POST", "/api/slack/actions"), ("POST", "/api/slack/events"), ("POST", "/api/pagerduty/webhook")}
+SIGNED = {
+    *(("POST", f"/api/slack/{kind}") for kind in ("actions", "events", "commands")),
+    ("POST", "/api/pagerduty/webhook"),
+}
 """What is believed by a signature instead; see test_slack.py."""
 
 
