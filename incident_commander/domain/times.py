@@ -1,7 +1,7 @@
 """Computes an incident's start, detection, recovery and resolution times, and the durations between them.
 
 All pages and reports get their times from this module. For the definitions, see "Times and durations" in
-docs/how-to/impact.md.
+docs/reference/figures.md.
 """
 
 from datetime import datetime, timedelta

@@ -84,7 +84,7 @@ def test_the_schedules_shown_are_valid(tmp_path: Path) -> None:
 
 
 def test_the_permissions_shown_are_those_of_the_calls_that_telemetry_makes() -> None:
-    (policy,) = shown("integrations/aws-telemetry.md", "json")
+    (policy,) = shown("reference/aws-access.md", "json")
     code = "".join(path.read_text() for path in (REPOSITORY / "incident_commander/telemetry/aws").rglob("*.py"))
     calls = re.findall(r'"([a-z0-9]+)",\s*"((?:List|Get|Batch|Describe|Start|Stop|Filter|Lookup)[A-Za-z]+)"', code)
     described = (read.call for read in all_reads())

@@ -11,7 +11,7 @@ from ...running import REPOSITORY
 from .cases import CASES, CATALOGUE
 
 pytestmark = pytest.mark.loopback
-DOCUMENT = (REPOSITORY / "docs" / "how-to/actions.md").read_text()
+DOCUMENT = (REPOSITORY / "docs" / "reference/aws-access.md").read_text()
 
 
 def test_every_action_on_every_type_of_resource_has_a_case() -> None:
@@ -31,7 +31,7 @@ def test_every_class_of_actions_was_undone_somewhere_or_is_marked_irreversible(n
 
 def documented() -> dict[tuple[str, str], tuple[str, bool, str]]:
     """The document's table: by type and action, its call, whether it is taken back, and what it was tested against."""
-    (table,) = re.findall(r"\| Type \(its keys\).*?\n\|[-|]+\n(.*?)\n\n", DOCUMENT, flags=re.DOTALL)
+    (table,) = re.findall(r"\| Type \|.*?\n\|[-|]+\n(.*?)\n\n", DOCUMENT, flags=re.DOTALL)
     rows: dict[tuple[str, str], tuple[str, bool, str]] = {}
     kind = ""
     for line in table.splitlines():
