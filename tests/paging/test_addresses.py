@@ -11,7 +11,7 @@ from incident_commander.domain.settings import Settings
 from incident_commander.paging.channels import BadChannel, Channel
 from incident_commander.paging.channels.addresses import BadAddress, normalised_entry
 from incident_commander.paging.personal.connecting import connect, send_provider_test, template_names
-from incident_commander.paging.personal.providers import MailServer, TwilioAccount
+from incident_commander.paging.personal.providers import MailServer, TwilioSender
 from incident_commander.paging.personal.service import LastChannel, PersonalChannels
 from incident_commander.paging.routes.documents import routes_of
 from incident_commander.paging.routes.routing import Routing
@@ -19,6 +19,7 @@ from incident_commander.paging.routes.unconnected import unconnected_warning
 from incident_commander.paging.tested_addresses import read_tested
 from incident_commander.views.on_call.addresses import address_rows, provider_rows
 
+from ..mock_twilio import NUMBER, SID, TOKEN, mock_twilio
 from .mail_server import mail_server
 from .team import team
 
@@ -36,7 +37,7 @@ notify = "Fay+pages@Example.com"
 notify = "dee"
 then = "ben"
 """
-TWILIO = TwilioAccount("AC" + "a" * 32, "s3cret" + "b" * 26, "+1 415 555 0100")
+TWILIO = TwilioSender("AC" + "a" * 32, "s3cret" + "b" * 26, "+1 415 555 0100")
 REAL_SEND = Channel.send
 USER, PASSWORD = "pager+%41@example.com", " s3cret %41+&=/?#@:{email}ü'\""
 
@@ -115,7 +116,7 @@ async def test_another_worker_texts_at_once_a_person_without_a_push_device(shop)
     await connect(PersonalChannels(shop.database, Routing(()), Settings()), TWILIO, "admin")
     await shop.personal.load()
     assert contacts(shop.routing, "dee") == [(0, "dee: SMS"), (3, "dee: call")]
-    assert await shop.fire("Errors") == ["SMS: CRITICAL, needs you"]
+    assert await shop.fire("Errors") == ["dee: CRITICAL, needs you"]
     async with shop.database.read() as unit:
         events = await unit.ledger.after(0, 1000)
     assert ("dee: SMS" in str(events), "4155550123" in str(events), "s3cret" in str(events)) == (True, False, False)
@@ -188,3 +189,15 @@ async def test_settings_that_fail_their_test_are_not_saved(shop, smtp):
             await connect(shop.personal, replace(smtp.form, password="wrong"), "admin", test_to="ada@example.com")
         await send_provider_test(shop.personal, "email", "bo@example.com")
     assert smtp.recipients == ["ada@example.com", "bo@example.com"]
+
+
+async def test_a_test_page_is_a_text_and_a_call_from_the_connected_number(shop, tmp_path, monkeypatch):
+    with mock_twilio(tmp_path) as twilio, patch.object(Channel, "send", REAL_SEND):
+        twilio.use(monkeypatch)
+        with pytest.raises(BadChannel, match="nothing was saved, because the test failed: it answered 401"):
+            await connect(shop.personal, TwilioSender(SID, "wrong", NUMBER), "admin", test_to="+14155550199")
+        await connect(shop.personal, TwilioSender(SID, TOKEN, NUMBER), "admin")
+        await shop.notifications.send_test("dee", "admin")
+    sent = sorted((each.is_call, each.fields["From"], each.to) for each in twilio.sent)
+    assert sent == [(False, NUMBER, "+14155550123"), (True, NUMBER, "+14155550123")]
+    assert await statuses(shop, "dee") == [("Text +14155550123", "accepted"), ("Call +14155550123", "accepted")]

@@ -7,7 +7,7 @@ from ..channels import BadChannel, Message
 from ..channels.addresses import Method, normalised_recipient
 from ..routes.unconnected import NOT_CONNECTED
 from ..trial import SUBJECT
-from .providers import METHODS, MailServer, Provider, TwilioAccount
+from .providers import METHODS, MailServer, Provider, TwilioSender
 from .service import PersonalChannels
 from .templates import Template, senders_of
 
@@ -21,14 +21,14 @@ def provider_templates(templates: Mapping[str, Template], provider: Provider) ->
     return {each: senders[each] for each in METHODS[provider] if each in senders and senders[each].has_form}
 
 
-async def connect(channels: PersonalChannels, entered: TwilioAccount | MailServer, by: str, test_to: str = "") -> None:
+async def connect(channels: PersonalChannels, entered: TwilioSender | MailServer, by: str, test_to: str = "") -> None:
     """Connect a provider, or change its settings. Raises BadChannel or BadAddress, and changes nothing then.
 
     Args:
         test_to: A phone number or an email address that must accept a test page before the settings are saved.
     """
     await channels.load()
-    present = provider_templates(channels.templates, "twilio" if isinstance(entered, TwilioAccount) else "mail")
+    present = provider_templates(channels.templates, "twilio" if isinstance(entered, TwilioSender) else "mail")
     urls = entered.completed_from(next(iter(present.values()), None)).urls()
     # A template keeps its name, because the addresses in people's accounts refer to it.
     templates = {

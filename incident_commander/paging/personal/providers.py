@@ -26,7 +26,7 @@ _MAX_PORT = 65535
 
 
 @dataclass(frozen=True, slots=True)
-class TwilioAccount:
+class TwilioSender:
     """The Twilio account and the number that send texts and make calls."""
 
     sid: str = ""

@@ -8,7 +8,7 @@ from pydantic import TypeAdapter
 
 from ...paging.channels.addresses import Method
 from ...paging.personal.connecting import connect, send_provider_test, template_names
-from ...paging.personal.providers import MailServer, Provider, TwilioAccount
+from ...paging.personal.providers import MailServer, Provider, TwilioSender
 from ...paging.personal.service import PersonalChannels
 from ...paging.routes.unconnected import some_people
 from ...views.operations import Operations
@@ -35,7 +35,7 @@ class ProvidersState(OnCallState):
         """Connect Twilio, or change its settings."""
 
         async def change(channels: PersonalChannels, by: str, form: Form) -> str:
-            account = TwilioAccount(*(form[name].strip() for name in ("sid", "token", "number")))
+            account = TwilioSender(*(form[name].strip() for name in ("sid", "token", "number")))
             return await _connect(self, channels, account, by, form["test_to"].strip())
 
         await _apply(self, form, change)
@@ -92,12 +92,12 @@ class ProvidersState(OnCallState):
 
 
 async def _connect(
-    state: ProvidersState, channels: PersonalChannels, entered: TwilioAccount | MailServer, by: str, test_to: str
+    state: ProvidersState, channels: PersonalChannels, entered: TwilioSender | MailServer, by: str, test_to: str
 ) -> str:
     await connect(channels, entered, by, test_to)
     async with state:
         state.saves += 1
-    saved = "Twilio is connected." if isinstance(entered, TwilioAccount) else "The mail server is connected."
+    saved = "Twilio is connected." if isinstance(entered, TwilioSender) else "The mail server is connected."
     return f"{saved} Check that the test page has arrived." if test_to else f"{saved} Send a test page to check it."
 
 

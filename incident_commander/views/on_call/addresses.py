@@ -6,7 +6,7 @@ from typing import Literal
 from ...domain.base import Value
 from ...paging.channels.addresses import Method
 from ...paging.personal.connecting import provider_templates
-from ...paging.personal.providers import METHODS, MailServer, Provider, TwilioAccount
+from ...paging.personal.providers import METHODS, MailServer, Provider, TwilioSender
 from ...paging.personal.templates import Template, senders_of
 from ...paging.routes.directory import Directory, PagedAddress, Recipient
 from ...paging.tested_addresses import LastTest, TestedAddresses
@@ -85,7 +85,7 @@ def _address_row(paged: PagedAddress, tested: TestedAddresses, *, is_admin: bool
 
 
 def _twilio_settings(template: Template | None) -> dict[str, str]:
-    account = TwilioAccount.of(template) if template else TwilioAccount()
+    account = TwilioSender.of(template) if template else TwilioSender()
     return {"sid": account.sid, "token": "", "number": account.number}
 
 
