@@ -18,7 +18,8 @@ MAX_FORM_BYTES = 64 * 1024
 """Twilio's largest request is a message of 1,600 characters, each of which takes up to 12 bytes in a form."""
 
 PageKey = Annotated[str, Path(pattern="^[0-9a-f]{32}$", description="Identifies the page.")]
-_REFUSALS: dict[int | str, dict[str, Any]] = {
+_RESPONSES: dict[int | str, dict[str, Any]] = {
+    200: {"content": {"text/xml": {}}, "description": "Instructions for Twilio, in TwiML."},
     401: {"model": Problem, "description": "The signature is missing or wrong."},
     413: {"model": Problem, "description": "The body is too large."},
 }
@@ -32,7 +33,7 @@ class Twiml(Response):
 
 def twilio_router(database: Database, notifications: Notifications) -> APIRouter:
     """Create the routes for text messages, key presses and delivery reports."""
-    router = APIRouter(tags=["on call"], default_response_class=Twiml, responses=_REFUSALS)
+    router = APIRouter(tags=["on call"], default_response_class=Response, responses=_RESPONSES)
     answers = PhoneAnswers(database, notifications)
 
     @router.post(TEXTS_PATH, summary="The webhook URL for the incoming messages of a Twilio number")
