@@ -89,8 +89,11 @@ def explain_command(
     settings, began_at = read_settings(), _time(at)
     routing = routing_of(settings, saved_settings(settings))
     alert = _alert(labels, settings, began_at)
-    condition, periods = explain(alert, routing, asyncio.run(stored_state(settings, routing)).silences, began_at)
+    stored = asyncio.run(stored_state(settings, routing))
+    condition, periods = explain(alert, routing, stored.silences, began_at)
     typer.echo(_read_as(condition, began_at))
+    if stored.trial_mode is not None:
+        typer.echo(f"Warning: {stored.trial_mode.headline} The following applies when paging resumes.")
     warnings = (*routing.file.warnings, unconnected_warning(routing.directory)) if routing.file else ()
     for warning in filter(None, warnings):
         typer.echo(f"Warning: {warning}")
