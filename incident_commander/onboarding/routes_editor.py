@@ -262,12 +262,18 @@ class RoutesEditor:
                 raise Outdated
             if imported is not None:
                 await _write_import(unit, imported, self.database.now())
-                await keep_quiet(unit, {each.schedule for each in effect.shifts}, self.database.now())
+                await keep_quiet(unit, self._changed_schedules(versions[-1], effect), self.database.now())
             await write_routes(unit, revision + 1, sealed)
             await store_shift_notices(unit, notices)
             payload: JsonObject = {"changes": effect.changes, **details, "revision": revision + 1}
             await append(unit, INSTALLATION, "routes.changed", by, payload)
         await self.notifications.load_saved_routes()
+
+    def _changed_schedules(self, version: Version, effect: Review) -> set[str]:
+        """Return the schedules with changed shifts, and the new ones, whose calendars may not have been read yet."""
+        present = file.schedules if (file := self.notifications.routing.file) else {}
+        added = (name for name in (version.document or {}).get("schedules", ()) if name not in present)
+        return {*added, *(each.schedule for each in effect.shifts)}
 
 
 def imported(text: str) -> Document:

@@ -37,7 +37,7 @@ def test_an_empty_installation_imports_an_organisation_and_sends_a_test_page_wit
 
         dialog = press(page, "Connect a mail server")
         fill_in(
-            page, dialog.get_by_label("Host"), "127.0.0.1", "None", smtp.port, "pager", "s3cret", "pager@example.com"
+            page, dialog.get_by_label("Host"), "127.0.0.1", smtp.port, "None", "pager", "s3cret", "pager@example.com"
         )
         expect(press(page, "Save")).to_have_count(0)
 

@@ -11,7 +11,7 @@ from datetime import datetime
 
 from pydantic import TypeAdapter
 
-from ...domain.base import Value
+from ...domain.base import Fingerprint, Value
 from ...store import Heartbeat, Unit
 from .definitions import DEFINITION, Definition, definition_of
 
@@ -56,7 +56,7 @@ async def heartbeats_by_name(unit: Unit) -> dict[str, list[Heartbeat]]:
     return dict(found)
 
 
-async def resume_heartbeat(unit: Unit, fingerprint: str, minutes: int, now: datetime) -> Definition:
+async def resume_heartbeat(unit: Unit, fingerprint: Fingerprint, minutes: int, now: datetime) -> Definition:
     """Resume a paused heartbeat with an imported name. Its interval of `minutes` starts now.
 
     Raises:

@@ -27,6 +27,7 @@ from .comparison import compare_schedule
 from .conversion.heartbeats import plan_heartbeats
 from .conversion.merging import ORIGIN
 from .conversion.overrides import plan_overrides
+from .conversion.people import INVITE_THEM
 from .conversion.plan import ImportPlan, plan_import
 from .model import Organisation
 from .report import Proof, Report, grouped, proof_of
@@ -106,7 +107,8 @@ class Importer:
         heartbeats = plan_heartbeats(organisation, before.heartbeats, active)
         after = Imported(overrides=overrides.overrides, heartbeats=heartbeats.heartbeats)
         effect = await self.editor.review(plan.routes, imported=after)
-        findings = (*plan.findings, *overrides.findings, *heartbeats.findings)
+        converted = (each for each in plan.findings if not (invite and each.advice == INVITE_THEM))
+        findings = (*converted, *overrides.findings, *heartbeats.findings)
         overwrites = (*plan.overwrites, *overrides.overwrites, *heartbeats.overwrites) if effect.changes else ()
         read_only = [as_sentence(HAS_ROUTES_FILE)] if current.source == "file" else []
         report = Report(

@@ -9,6 +9,7 @@ from zoneinfo import ZoneInfo
 import reflex as rx
 from reflex.event import EventSpec
 
+from ...domain.base import Fingerprint
 from ...domain.texts.reader_zone import reading_in
 from ...domain.texts.wording import counted
 from ...ingest.opsgenie.imported_heartbeats import resume_heartbeat
@@ -114,7 +115,7 @@ class ImportState(EditorState):
                 raise ValueError("enter the interval as a whole number of minutes")
             async with operations.database.write() as unit:
                 now = operations.database.now()
-                resumed = await resume_heartbeat(unit, form["fingerprint"], int(form["minutes"]), now)
+                resumed = await resume_heartbeat(unit, Fingerprint(form["fingerprint"]), int(form["minutes"]), now)
             return f"The heartbeat {resumed.name} is now monitored."
 
         await apply_change(self, RESUME, form, change)

@@ -59,7 +59,7 @@ def import_form() -> rx.Component:
         *(rx.cond(ImportState.tool == each.name, _region(each)) for each in SOURCES.values() if each.regions),
         rx.el.label(rx.el.span("API key"), key, class_name="wide"),
         *(rx.cond(ImportState.tool == each.name, _details(each)) for each in SOURCES.values()),
-        checkbox("Invite these people to sign in as responders", name="invite", wide=True),
+        checkbox("Invite the imported people to sign in as responders", name="invite", wide=True),
         submit("Preview", EDIT),
         on_submit=ImportState.start,
         reset=False,

@@ -95,12 +95,14 @@ def _invitations() -> rx.Component:
     def link(row: InvitationRow) -> rx.Component:
         return rx.el.li(rx.el.strong(row.name), command(row.url, label=f"Invitation for {row.name}"))
 
+    lines = rx.Var.create(OnCallState.invitations).map(lambda row: row.name + "\t" + row.url)
+    copy = event_button("Copy all links", style="quiet-button", data_copy=lines.join("\n"))
     return panel(
         "Invitations",
         rx.el.p("Send each person their link. It can be used once, expires in 7 days, and is not shown again."),
         rows(OnCallState.invitations, link, class_name=None),
         name="invitations",
-        aside=event_button("Done", on_click=OnCallState.hide_invitations),
+        aside=rx.el.div(copy, event_button("Done", on_click=OnCallState.hide_invitations), class_name="buttons"),
     )
 
 

@@ -125,7 +125,7 @@ def _heartbeat_rows(imported: Definition, pinged: Sequence[Heartbeat]) -> Iterat
         yield HeartbeatRow(name=name, status=f"Waiting for its first ping at {ping_path(name)}")
     for heartbeat in pinged:
         own = definition_of(heartbeat) or imported
-        key = f"The API key has the hash {heartbeat.alert.annotations[INTEGRATION]}."
+        key = f"Its API key's hash begins with {heartbeat.alert.annotations[INTEGRATION].split()[-1]}."
         if own.enabled:
             state = "Its pings have stopped." if heartbeat.missing else "Active."
             yield HeartbeatRow(name=name, status=f"{state} {key}", is_active=True)

@@ -206,3 +206,4 @@ async def test_people_are_linked_to_accounts_only_on_request(move):
     assert '"account"' not in json.dumps((await move.preview()).routes)
     proposal = await move.preview(invite=True)
     assert (len(proposal.invited), proposal.routes["people"]["Person 0"]["account"]) == (4, "Person 0")
+    assert "No account was created" not in proposal.report.text()

@@ -19,6 +19,7 @@ MAX_LATER_CONTACTS = 10
 MAX_ALIAS_LENGTH = 254
 """The length of the longest email address."""
 
+INVITE_THEM = "To let them sign in, choose or invite an account for each of them on the People tab of the On call page."
 _EDIT_THEM = "Edit them on the People tab of the On call page."
 _REMARKS = {
     "push": (
@@ -42,7 +43,7 @@ _REMARKS = {
     ),
     "new": (
         "No account was created or linked for {names}. They can be paged and can acknowledge without one.",
-        "To let them sign in, choose or invite an account for each of them on the People tab of the On call page.",
+        INVITE_THEM,
         False,
     ),
 }
