@@ -1,0 +1,140 @@
+"""Organisations that were designed without sight of the importers keep their shifts, or the report says otherwise.
+
+Run with `-s` to print the figures that docs/development/benchmarks.md publishes.
+"""
+
+from datetime import timedelta
+from itertools import pairwise
+from pathlib import Path
+
+import pytest
+
+from incident_commander.domain.alert import Alert
+from incident_commander.onboarding.importing.client import connected
+from incident_commander.onboarding.importing.comparison import compare_schedule
+from incident_commander.onboarding.importing.conversion.plan import plan_import
+from incident_commander.onboarding.importing.sources import grafana_oncall, opsgenie, pagerduty
+from incident_commander.paging.matching import RouteCriteria
+from incident_commander.paging.on_call.roster import OnCall
+from incident_commander.paging.routes.choosing import routes_for
+from incident_commander.paging.routes.documents import routes_of
+
+from ...access.team import team_in
+from . import organisations
+from .organisations import DESIGN_TIME
+
+END = DESIGN_TIME + timedelta(days=90)
+TOOLS = {
+    "opsgenie": (opsgenie.SOURCE, organisations.opsgenie),
+    "pagerduty": (pagerduty.SOURCE, organisations.pagerduty),
+    "grafana-oncall": (grafana_oncall.SOURCE, organisations.grafana_oncall),
+}
+
+
+class Moved:
+    """An organisation after its import."""
+
+    def __init__(self, mock, organisation):
+        self.mock, self.organisation = mock, organisation
+        self.plan = plan_import(organisation, None, DESIGN_TIME)
+        self.routes = routes_of(self.plan.routes)
+        self.name_of = {each.email.lower(): self.plan.people[each.id] for each in organisation.people}
+        self.name_of |= {each.name.lower(): self.plan.schedules.get(each.id) for each in organisation.schedules}
+        self.on_call = OnCall(self.routes.schedules, self.routes.people, Path())
+        self.on_call.set_overrides(self.plan.overrides)
+
+    def comparison(self, title):
+        old = next(each for each in self.organisation.schedules if each.name == title)
+        name = self.plan.schedules.get(old.id, title)
+        return compare_schedule(old, name, self.plan.people, self.routes, self.plan.overrides, DESIGN_TIME, END)
+
+    def differing_periods(self, name, expected):
+        """Return the periods in which the people on call here are not those of the mock's own shifts."""
+        turns = self.on_call.turns(name, DESIGN_TIME, END)
+        edges = {time for _, start, end in expected for time in (start, end)} | {each.start for each in turns}
+        times = sorted(edges | {END})
+        differing = []
+        for start, end in pairwise(times):
+            there = {name for who, begins, ends in expected if begins <= start < ends for name in self.people(who)}
+            if there != set(self.on_call.people_of(name, start)):
+                differing.append((start, end))
+        return differing
+
+    def people(self, who):
+        """Return our names for an email address, or for the members of a team that takes a turn."""
+        if who.startswith("team:"):
+            return self.members([who.removeprefix("team:")])
+        return {self.name_of.get(who.lower(), who)}
+
+    def members(self, names):
+        return set(self.routes.members(*names))
+
+
+@pytest.fixture(params=TOOLS)
+async def moved(request):
+    source, tool = TOOLS[request.param]
+    with tool.serve(DESIGN_TIME) as mock:
+        async with connected(source.title, mock.url, source.headers(mock.key)) as client:
+            organisation = await source.read(client, DESIGN_TIME, lambda progress: None)
+    assert {each.method for each in mock.requests} == {"GET"}
+    return Moved(mock, organisation)
+
+
+def test_every_shift_is_identical_or_its_difference_is_reported(moved):
+    shifts = identical = 0
+    unreported = []
+    for title, expected in moved.mock.expected_shifts(DESIGN_TIME, END).items():
+        if title not in {each.name for each in moved.organisation.schedules}:
+            (finding,) = (each for each in moved.plan.findings if each.subject == title)
+            print(title, len(expected), "shifts:", finding.problem)
+            continue
+        comparison = moved.comparison(title)
+        shifts += comparison.shifts
+        identical += comparison.identical
+        print(title, comparison.identical, "of", comparison.shifts, comparison.not_compared)
+        print(*{each.cause or "No cause is given." for each in comparison.differences}, sep="\n")
+        if comparison.not_compared:
+            continue
+        for start, end in moved.differing_periods(comparison.schedule, expected):
+            if not any(each.starts_at <= start and end <= each.ends_at for each in comparison.differences):
+                unreported.append((title, start, end))
+    print(f"{moved.organisation.tool}: {identical} of {shifts} shifts are identical; {len(unreported)} are unreported")
+    assert shifts
+    assert not unreported
+
+
+async def test_example_alerts_page_everybody_whom_the_old_tool_pages_first(moved, tmp_path):
+    missed, exact = [], 0
+    for number, page in enumerate(moved.mock.expected_pages):
+        alert = await received(page, tmp_path / str(number))
+        routes = routes_for(moved.routes.routes, RouteCriteria.of(alert), page.at)
+        here = moved.members(name for route in routes for name in route.notify)
+        there = moved.members(moved.name_of.get(each.lower(), each) for each in page.targets)
+        exact += here == there
+        if here != there:
+            print(f"{page.why}: {sorted(there)} there, {sorted(here)} here")
+        if not there <= here:
+            missed.append(page.why)
+    print(f"{moved.organisation.tool}: {exact} alerts page the same people; {len(missed)} leave somebody out")
+    assert not missed
+
+
+async def received(page, folder):
+    """Post an example as the report tells its sender to, and return the alert that was stored."""
+    key, body, sender = page.key or "k" * 32, page.payload, "sender"
+    if page.format == "opsgenie" and "responders" not in body:
+        sender = f"{page.team}/{page.integration}"
+    elif page.format == "alertmanager":
+        labelled = [each | {"labels": each["labels"] | {"integration": page.integration}} for each in body["alerts"]]
+        body = body | {"alerts": labelled}
+    elif page.format == "webhook":
+        body = {"name": "Failed", **body, "labels": {"integration": page.integration}}
+    path = {"opsgenie": "/v2/alerts", "pagerduty": "/v2/enqueue", "alertmanager": "/api/alerts/alertmanager"}
+    folder.mkdir()
+    async with team_in(folder, alert_secrets={sender: key}) as team:
+        headers = {"Authorization": f"{'GenieKey' if page.format == 'opsgenie' else 'Bearer'} {key}"}
+        answer = await team.operator.post(path.get(page.format, "/api/alerts/generic"), json=body, headers=headers)
+        assert answer.is_success, answer.text
+        (incident,) = (await team.operator.get("/api/incidents")).json()["incidents"]
+        (stored,) = (await team.operator.get(f"/api/incidents/{incident['id']}")).json()["alerts"]
+    return Alert.model_validate(stored["alert"])
