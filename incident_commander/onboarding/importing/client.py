@@ -15,8 +15,8 @@ MAX_REDIRECTS = 5
 MAX_RESPONSE_BYTES = 50_000_000
 RETRY_WAITS_SECONDS = (0.5, 2.0)
 """The waits before a request is repeated after a broken connection or a server error."""
-MAX_RATE_LIMIT_WAIT_SECONDS = 180.0
-"""How long one request may wait for a rate limit in total."""
+MAX_RATE_LIMIT_WAIT_SECONDS = 330.0
+"""How long one request may wait for a rate limit in total. Grafana OnCall counts requests over five minutes."""
 RATE_LIMIT_WAIT_SECONDS = 5.0
 """The wait after a rate limit whose response does not say how long to wait."""
 _WAIT_HEADERS = ("Retry-After", "RateLimit-Reset", "X-RateLimit-Period-In-Sec")

@@ -87,6 +87,7 @@ class Rotation(Value):
         time_zone: The zone in which handovers keep their time of day. It is UTC if they ignore daylight saving time.
         windows: The times at which the rotation applies. Without any, it always applies.
         skips_uncovered_days: Whether a rotation of whole days counts only the days that have a window.
+        alternatives: Other readings that the tool's API allows. The one that fits the final shifts best is imported.
     """
 
     name: str
@@ -99,6 +100,7 @@ class Rotation(Value):
     time_zone: str
     windows: tuple[Window, ...] = ()
     skips_uncovered_days: bool = False
+    alternatives: tuple["Rotation", ...] = ()
 
 
 class Override(Value):

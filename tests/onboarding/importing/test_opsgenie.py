@@ -2,8 +2,6 @@
 
 from datetime import timedelta
 
-import pytest
-
 from incident_commander.onboarding.importing.sources.opsgenie import SOURCE
 
 from .mock_api import NOW, Reply, imported, problems
@@ -70,18 +68,6 @@ async def test_a_schedule_keeps_its_restrictions_overrides_and_forwardings():
     assert "disabled" in problems(organisation, "Retired")
 
 
-@pytest.mark.parametrize(("summer_handover", "zone"), [("08:00", "Europe/London"), ("09:00", "UTC")])
-async def test_the_timeline_decides_whether_hourly_turns_follow_the_clock_change(summer_handover, zone):
-    api = opsgenie()
-    (schedule,) = api.paths["/v2/schedules"]["data"]
-    schedule["timezone"] = "Europe/London"
-    schedule["rotations"][0] |= {"type": "hourly", "length": 12}
-    period = {"startDate": f"2027-04-05T{summer_handover}:00Z", "endDate": "2027-04-05T20:00:00Z", "recipient": user(0)}
-    timeline = {"finalTimeline": {"rotations": [{"id": "r1", "periods": [period]}]}}
-    api.paths["/v2/schedules/s1/timeline"] = {"data": timeline}
-    assert (await imported(SOURCE, api)).schedules[0].rotations[0].time_zone == zone
-
-
 async def test_escalation_steps_are_converted_or_reported():
     api = opsgenie()
     api.paths["/v2/escalations"]["data"].append(
@@ -116,4 +102,5 @@ async def test_heartbeats_are_imported_and_policies_and_maintenance_are_reported
     organisation = await imported(SOURCE, api)
     (heartbeat,) = organisation.heartbeats
     assert (heartbeat.interval, heartbeat.labels) == (timedelta(hours=25), {"team": "Payments"})
-    assert all("not imported" in problems(organisation, each) for each in ("Delay at night", "Upgrade", "Prometheus"))
+    assert all("not imported" in problems(organisation, each) for each in ("Delay at night", "Upgrade"))
+    assert "the team Payments" in problems(organisation, "Prometheus")

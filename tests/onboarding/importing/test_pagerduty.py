@@ -1,10 +1,16 @@
 """What the PagerDuty importer reads from a mock account."""
 
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
+import pytest
+
+from incident_commander.onboarding.importing.conversion.plan import plan_import
 from incident_commander.onboarding.importing.sources.pagerduty import SOURCE
+from incident_commander.paging.on_call.roster import OnCall
+from incident_commander.paging.routes.documents import routes_of
 
-from .mock_api import Reply, imported, problems
+from .mock_api import NOW, Reply, imported, problems
 from .mock_pagerduty import ROUTING_KEY, layer, paged, pagerduty, person, user
 
 
@@ -59,20 +65,168 @@ async def test_what_cannot_be_converted_is_reported():
     api.paths |= {
         "/users": paged("users", [blocked]),
         "/teams": Reply({}, 402),
-        "/v3/schedules": paged("schedules", [{"id": "S9", "summary": "Newer"}]),
         "/escalation_policies": paged(
             "escalation_policies", [{"id": "E1", "name": "Turns", "escalation_rules": [level]}]
         ),
         "/maintenance_windows": paged("maintenance_windows", [{"id": "M1", "description": "Upgrade"}]),
     }
     organisation = await imported(SOURCE, api)
-    assert organisation.rules == ()
+    assert [(each.name, each.escalation) for each in organisation.rules] == [("checkout (routing key)", None)]
     for subject, said in {
         "Person 0": "sms after 2 minutes",
         "Teams": "could not be read",
-        "Newer": "shift-based",
         "Turns": "round robin",
         "Upgrade": "not imported",
         "checkout": "disabled",
     }.items():
         assert said in problems(organisation, subject)
+
+
+def with_second_service():
+    """Return an account in which the service search pages Person 2."""
+    api = pagerduty()
+    (policy,), (service,) = (
+        api.paths["/escalation_policies"]({})["escalation_policies"],
+        api.paths["/services"]({})["services"],
+    )
+    other = {"id": "E2", "escalation_rules": [{"escalation_delay_in_minutes": 5, "targets": [user(2)]}]}
+    api.paths |= {
+        "/escalation_policies": paged("escalation_policies", [policy, other]),
+        "/services": paged("services", [service, {"id": "V2", "name": "search", "escalation_policy": {"id": "E2"}}]),
+        "/event_orchestrations/services/V2": {"orchestration_path": {}},
+    }
+    return api
+
+
+async def paged_by_key(api):
+    """Return the further matchers and the first recipients of each route for a routing key."""
+    routes = routes_of(plan_import(await imported(SOURCE, api), None, NOW).routes)
+    keyed = [each for each in routes.routes if "pagerduty:key" in each.conditions]
+    return [([*map(str, each.matchers[1:])], set(routes.members(*each.notify))) for each in keyed]
+
+
+BOTH = {"Payments schedule", "Person 2"}
+
+
+@pytest.mark.parametrize(
+    ("regex", "global_actions", "expected"),
+    [
+        (
+            "(.*)",
+            {"drop_event": True},
+            [
+                (['pagerduty:details.owner="checkout"'], {"Payments schedule"}),
+                (['pagerduty:details.owner="search"'], {"Person 2"}),
+                ([], set()),
+            ],
+        ),
+        ("team-(.*)", {}, [(['pagerduty:details.owner!=""'], BOTH), ([], set())]),
+        ("team-(.*)", {"severity": "critical"}, [(['pagerduty:details.owner!=""'], BOTH)]),
+    ],
+)
+async def test_dynamic_routing_is_converted_or_widened_and_only_a_certain_mute_is_kept(regex, global_actions, expected):
+    dynamic = {"source": "event.custom_details.owner", "regex": regex, "lookup_by": "service_name"}
+    router = {"sets": [{"rules": [{"actions": {"dynamic_route_to": dynamic}}]}]}
+    router["catch_all"] = {"actions": {"route_to": "unrouted"}}
+    shop = {"id": "O1", "name": "Shop", "integrations": [{"parameters": {"routing_key": "R" * 32}}]}
+    api = with_second_service()
+    api.paths |= {
+        "/event_orchestrations": paged("orchestrations", [shop]),
+        "/event_orchestrations/O1": {"orchestration": shop},
+        "/event_orchestrations/O1/router": {"orchestration_path": router},
+        "/event_orchestrations/O1/global": {"orchestration_path": {"sets": [{"rules": [{"actions": global_actions}]}]}},
+    }
+    assert (await paged_by_key(api))[1:] == expected
+
+
+async def test_a_policy_that_an_event_rule_assigns_is_paged_too():
+    api = with_second_service()
+    rules = [{"actions": {"escalation_policy": "E2"}}]
+    api.paths["/event_orchestrations/services/V1"] = {"orchestration_path": {"sets": [{"rules": rules}]}}
+    assert await paged_by_key(api) == [([], BOTH)]
+
+
+async def test_a_ruleset_mutes_only_what_it_always_suppresses():
+    def rule(host, actions, **fields):
+        comparison = {"operator": "equals", "parameters": {"path": "details.host", "value": host}}
+        return {"id": host, "conditions": {"subconditions": [comparison]}, "actions": actions, **fields}
+
+    rules = [
+        rule("1", {"suppress": {"value": True}, "route": None}),
+        rule("2", {"suppress": {"value": True}}, time_frame={"active_between": {"start_time": 1, "end_time": 2}}),
+        rule("3", {"suppress": {"value": True, "threshold_value": 5}, "route": {"value": "V2"}}),
+        rule("4", {"route": {"value": "unknown service"}}),
+    ]
+    api = with_second_service()
+    api.paths["/rulesets"] = paged("rulesets", [{"id": "R1", "routing_keys": ["R" * 32]}])
+    api.paths["/rulesets/R1/rules"] = paged("rules", rules)
+    expected = {"1": set(), "3": {"Person 2"}, "4": BOTH}
+    assert (await paged_by_key(api))[1:] == [
+        ([f'pagerduty:details.host="{host}"'], who) for host, who in expected.items()
+    ]
+
+
+async def test_a_mute_that_depends_on_the_severity_is_left_out():
+    is_error = {"operator": "equals", "parameters": {"path": "payload.severity", "value": "error"}}
+    rules = [
+        {"id": "1", "conditions": {"subconditions": [is_error]}, "actions": {"route": {"value": "V2"}}},
+        {"id": "2", "catch_all": True, "conditions": None, "actions": {"suppress": {"value": True}}},
+    ]
+    api = with_second_service()
+    api.paths["/rulesets"] = paged("rulesets", [{"id": "R1", "routing_keys": ["R" * 32]}])
+    api.paths["/rulesets/R1/rules"] = paged("rules", rules)
+    assert (await paged_by_key(api))[1:] == [(['severity="high"'], {"Person 2"})]
+
+
+def member(number):
+    return {"type": "user_member", "user_id": f"U{number}"}
+
+
+def on_day(day, hour=12):
+    """Return a time in March 2027, which begins on a Monday."""
+    return datetime(2027, 3, day, hour, tzinfo=UTC)
+
+
+@pytest.mark.parametrize(
+    ("rule", "hours", "shifts_per_member", "final", "expected"),
+    [
+        ("FREQ=WEEKLY", 168, 1, {}, {1: "0", 7: "0", 8: "1", 9: "2", 15: "0"}),
+        ("FREQ=WEEKLY", 168, 1, {16: 1}, {1: "1", 8: "0", 15: "1"}),
+        ("FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR", 8, 5, {}, {5: "0", 6: "", 8: "1", 9: "2"}),
+        ("FREQ=WEEKLY;BYDAY=MO,WE,FR", 8, 1, {}, {1: "0", 2: "", 3: "1", 5: "0", 8: "1"}),
+        ("FREQ=DAILY", 8, 2, {}, {1: "1", 2: "1", 3: "0", 5: "1"}),
+        ("FREQ=MONTHLY", 8, 1, {}, {2: "01"}),
+    ],
+)
+async def test_a_shift_based_schedule_keeps_its_turns_and_overrides(rule, hours, shifts_per_member, final, expected):
+    start = on_day(1, 9) - timedelta(weeks=2)
+    staffing = {"type": "rotating_member_assignment_strategy", "members": [member(0), member(1)]}
+    event = {
+        "id": "event",
+        "start_time": {"date_time": start.isoformat(), "time_zone": "Europe/London"},
+        "end_time": {"date_time": (start + timedelta(hours=hours)).isoformat(), "time_zone": "Europe/London"},
+        "effective_since": (start + timedelta(weeks=1)).isoformat(),
+        "effective_until": None,
+        "recurrence": [f"RRULE:{rule}"],
+        "assignment_strategy": staffing | {"shifts_per_member": shifts_per_member},
+    }
+
+    def period(day):
+        return {"start_time": on_day(day, 10).isoformat(), "end_time": on_day(day, 14).isoformat()}
+
+    computed = [period(day) | {"member": member(number)} for day, number in final.items()]
+    schedule = {"id": "S9", "name": "Newer", "time_zone": "UTC", "rotations": [{"id": "R", "events": [event]}]}
+    override = {"id": "O", "rotation_id": "R", "overridden_member": member(1), "overriding_member": member(2)}
+    api = pagerduty()
+    api.paths |= {
+        "/v3/schedules": paged("schedules", [{"id": "S9"}]),
+        "/v3/schedules/S9": {"schedule": schedule | {"final_schedule": {"computed_shift_assignments": computed}}},
+        "/v3/schedules/S9/overrides": paged("overrides", [override | period(9)]),
+    }
+    organisation = await imported(SOURCE, api)
+    plan = plan_import(organisation, None, NOW)
+    routes = routes_of(plan.routes)
+    on_call = OnCall(routes.schedules, routes.people, Path())
+    on_call.set_overrides(plan.overrides)
+    assert {day: "".join(name[-1] for name in on_call.people_of("Newer", on_day(day))) for day in expected} == expected
+    assert bool(problems(organisation, "Newer")) == ("MONTHLY" in rule)

@@ -76,6 +76,19 @@ def test_an_escalation_becomes_steps_with_their_own_waits():
     assert plan.overwrites == ()
 
 
+def test_an_alert_that_names_no_team_pages_the_first_step_of_every_escalation():
+    people = tuple(Person(id=f"p{number}", name=f"p{number}") for number in range(12))
+    escalations = tuple(Escalation(id=each.id, name=each.id, steps=(step(0, f"person {each.id}"),)) for each in people)
+    rules = tuple(
+        Rule(name=each.id, scope=(SHOP[0].updated({"value": each.id}),), escalation=each.id) for each in people
+    )
+    plan = plan_import(organisation(people=people, escalations=escalations, rules=rules), None, NOW)
+
+    last = plan.routes["routes"][-1]
+    assert (last["notify"], last["then"]) == ([each.name for each in people[:10]], ["p10 and p11"])
+    assert [each.affects_paging for each in plan.findings if each.subject == "All other alerts"] == [True]
+
+
 def test_hours_that_span_the_end_of_the_week_are_kept():
     weekend = Window(start_minute=4 * 1440 + 1080, end_minute=7 * 1440 + 540, time_zone="Europe/Berlin")
     plan = plan_import(organisation(rules=(Rule(name="Weekend", windows=(weekend,), escalation="e"),)), None, NOW)
@@ -90,7 +103,7 @@ def test_names_are_readable_valid_and_distinct():
 
     expected = ["José", "Jose 2", "Shop", "x" * 64, "x" * 62 + " 2", "https evil a b <b>", "Person"]
     assert list(plan.routes["people"])[3:] == expected
-    assert "Shop 2" in plan.routes["teams"]
+    assert "Shop team" in plan.routes["teams"]
 
 
 def test_a_phone_takes_the_place_of_a_push_and_the_report_says_so_once():
@@ -138,7 +151,7 @@ def test_existing_entries_are_kept_and_the_plan_says_which_route_loses_alerts():
     assert current == existing()
     assert plan.routes["people"]["a.lopez"] == current["people"]["a.lopez"] | {"imported_from": "Opsgenie person ana"}
     assert plan.routes["schedules"]["primary"] == current["schedules"]["primary"]
-    assert [each["notify"] for each in plan.routes["routes"]] == [["primary"], ["Primary 2"], ["a.lopez"]]
+    assert [each["notify"] for each in plan.routes["routes"]] == [["primary"], ["Primary schedule"], ["a.lopez"]]
     assert plan.overwrites == (
         "Route 2 (all other alerts), which notifies a.lopez, "
         "would no longer get the alerts that match an imported route.",
@@ -168,7 +181,7 @@ def test_local_edits_are_replaced_only_with_a_sentence_for_each():
     again = plan_import(organisation(), edited, NOW)
 
     assert again.routes == first
-    assert [" ".join(each.split()[:2]) for each in again.overwrites] == ["The members", "The schedule", "Route 1"]
+    assert [" ".join(each.split()[:2]) for each in again.overwrites] == ["The schedule", "The members", "Route 1"]
 
 
 def test_an_organisation_without_people_is_refused():

@@ -5,12 +5,14 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from zoneinfo import ZoneInfo
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from incident_commander.onboarding.importing import model
 from incident_commander.onboarding.importing.comparison import compare_schedule
 from incident_commander.onboarding.importing.conversion.schedules import convert_schedule, is_imported
+from incident_commander.onboarding.importing.conversion.schedules_readings import best_readings, shifts_of
 from incident_commander.paging.on_call.roster import OnCall
 from incident_commander.paging.routes.documents import document_of, routes_of, toml_of
 
@@ -148,7 +150,38 @@ def test_a_deleted_user_is_reported_and_their_gap_is_warned_of():
 
     assert converted.document["layers"][0]["people"] == ["ana", []]
     assert "warn_of_gaps" not in converted.document
-    assert "deleted" in converted.findings[0].problem
+    assert "leaves 6 gaps in the next 90 days" in converted.findings[0].problem
+    assert converted.findings[0].affects_paging
+
+
+def test_a_deleted_user_does_not_affect_paging_if_a_lower_layer_covers_their_turns():
+    converted = convert_schedule(schedule(rotation("B"), rotation("A", "X", level=1)), "shop", PEOPLE, NOW)
+
+    assert [each.affects_paging for each in converted.findings] == [False]
+
+
+def final_shifts_of(truth, days):
+    covers = shifts_of(truth, NOW, NOW + days * DAY)
+    return tuple(model.Shift(person=each.people[0], starts_at=each.start, ends_at=each.end) for each in covers)
+
+
+@pytest.mark.parametrize(
+    ("turn_length", "truth"),
+    [(4 * HOUR, {}), (4 * HOUR, {"time_zone": "UTC"}), (DAY, {}), (DAY, {"skips_uncovered_days": True})],
+)
+def test_the_final_schedule_decides_how_a_restricted_rotation_counts_its_turns(turn_length, truth):
+    stated = rotation("A", "B", "C", turn_length=turn_length, windows=weekdays(8, 20), time_zone="Europe/Berlin")
+    final = final_shifts_of(stated.updated(truth), 240)
+
+    assert best_readings([stated], final, NOW) == [stated.updated(truth)]
+
+
+@pytest.mark.parametrize(("days", "is_reported"), [(3, True), (240, False)])
+def test_hourly_turns_are_reported_if_no_clock_change_was_compared(days, is_reported):
+    stated = rotation("A", "B", turn_length=12 * HOUR, time_zone="Europe/Berlin", first_turn_at=NOW)
+    converted = convert_schedule(schedule(stated, final_shifts=final_shifts_of(stated, days)), "shop", PEOPLE, NOW)
+
+    assert any("clocks change" in each.problem for each in converted.findings) == is_reported
 
 
 def test_overrides_keep_their_ids_in_a_later_import():

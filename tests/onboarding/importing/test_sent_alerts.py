@@ -123,7 +123,7 @@ async def test_pagerduty_events_take_the_rules_of_their_routing_key_or_service(c
             "Shop: text",
         ),
         "detailed": (ORCHESTRATION_KEY, {"custom_details": {"tier": "gold"}}, "Shop: detail"),
-        "classified": (ORCHESTRATION_KEY, {"custom_details": {"tier": "gold"}, "class": "load"}, None),
+        "classified": (ORCHESTRATION_KEY, {"custom_details": {"tier": "gold"}, "class": "load"}, "Shop: other events"),
     }
     for summary, (key, fields, _) in events.items():
         payload = {"summary": summary, "source": "web-1", "severity": "critical", **fields}

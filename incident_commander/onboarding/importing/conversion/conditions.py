@@ -1,16 +1,13 @@
 """Converts a rule's conditions to those of a route, which ignores letter case unless it is told not to."""
 
-import re
-
 from ....domain.hours import DAYS, weekly_hours
 from ....domain.matchers import MOST_MATCHERS, LabelMatcher, parse_matchers
 from ....paging.routes.documents import Document
 from ..model import Condition, Rule, Window
+from ..sources.conditions import escaped
+from ..sources.times import DAY_MINUTES, WEEK_MINUTES
 
-_DAY_MINUTES = 24 * 60
-_WEEK_MINUTES = 7 * _DAY_MINUTES
 _CASE_SENSITIVE = "(?-i)"
-_SPECIAL = re.compile(r"[\\.+*?()|\[\]{}^$]")
 
 
 def expressible(rule: Rule) -> Rule:
@@ -55,7 +52,7 @@ def _matcher(condition: Condition) -> LabelMatcher:
 def _case_sensitive(condition: Condition) -> LabelMatcher:
     if condition.value.lower() == condition.value.upper() or condition.value.startswith("(?i)"):
         return _matcher(condition)
-    pattern = condition.value if condition.operator.endswith("~") else _SPECIAL.sub(r"\\\g<0>", condition.value)
+    pattern = condition.value if condition.operator.endswith("~") else escaped(condition.value)
     return LabelMatcher(
         condition.label, "!~" if condition.operator.startswith("!") else "=~", _CASE_SENSITIVE + pattern
     )
@@ -80,14 +77,14 @@ def _is_valid_window(window: Window) -> bool:
 
 
 def _hours(window: Window) -> str:
-    start, end = window.start_minute, min(window.end_minute, window.start_minute + _WEEK_MINUTES)
-    last_day = "" if start // _DAY_MINUTES == end // _DAY_MINUTES else f"{_day(end)} "
+    start, end = window.start_minute, min(window.end_minute, window.start_minute + WEEK_MINUTES)
+    last_day = "" if start // DAY_MINUTES == end // DAY_MINUTES else f"{_day(end)} "
     return f"{_day(start)} {_time(start)}-{last_day}{_time(end)} {window.time_zone}"
 
 
 def _day(minute: int) -> str:
-    return DAYS[minute % _WEEK_MINUTES // _DAY_MINUTES]
+    return DAYS[minute % WEEK_MINUTES // DAY_MINUTES]
 
 
 def _time(minute: int) -> str:
-    return f"{minute % _DAY_MINUTES // 60:02}:{minute % 60:02}"
+    return f"{minute % DAY_MINUTES // 60:02}:{minute % 60:02}"

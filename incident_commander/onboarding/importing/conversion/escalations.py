@@ -1,7 +1,7 @@
 """Converts escalations to the steps, waits and repeats of a route."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from itertools import pairwise
@@ -12,6 +12,8 @@ from ..model import Escalation, Finding, Target
 from .merging import Merge
 from .targets import Targets
 
+MAX_ESCALATIONS_AT_ONCE = 10
+"""How many escalations an alert whose owner is not known pages at once. It limits the noise in large accounts."""
 _MINUTE = timedelta(minutes=1)
 _CHECK_STEPS = "Check the steps of its routes on the Escalation tab of the On call page."
 
@@ -31,7 +33,7 @@ class Timeline:
 
 def combined(timelines: Iterable[Timeline]) -> Timeline:
     """Return a timeline that pages everybody in these timelines, each at their own time."""
-    distinct = list({id(each): each for each in timelines if each.steps}.values())
+    distinct = list({id(each): each for each in timelines if each.steps}.values())  # a timeline is not hashable
     if len(distinct) == 1:
         return distinct[0]
     steps: defaultdict[float, dict[Target, None]] = defaultdict(dict)
@@ -41,6 +43,19 @@ def combined(timelines: Iterable[Timeline]) -> Timeline:
         {minutes: tuple(steps[minutes]) for minutes in sorted(steps)},
         max((each.repeats for each in distinct), default=0),
         min((each.repeats_after_minutes for each in distinct if each.repeats_after_minutes is not None), default=None),
+    )
+
+
+def first_responders(timelines: Sequence[Timeline]) -> Timeline | None:
+    """Return a timeline for alerts that could belong to any of these, of which the most used come first.
+
+    It pages the first step of each. Those beyond `MAX_ESCALATIONS_AT_ONCE` are paged if nobody acknowledges.
+    """
+    if len(timelines) <= 1:
+        return next(iter(timelines), None)
+    return combined(
+        Timeline({0 if place < MAX_ESCALATIONS_AT_ONCE else DEFAULT_WAIT_MINUTES: each.steps[0]}, each.repeats)
+        for place, each in enumerate(timelines)
     )
 
 

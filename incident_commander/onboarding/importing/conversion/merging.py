@@ -56,9 +56,11 @@ class Merge:
         name = self._by_origin.get(origin)
         return name if name in self.section(key) else None
 
-    def new_name(self, wanted: str, otherwise: str) -> str:
-        """Reserve a valid name that is close to the wanted one. A name that is in use gets a number."""
+    def new_name(self, wanted: str, otherwise: str, qualifier: str = "") -> str:
+        """Reserve a valid name that is close to the wanted one. A name in use gets the qualifier, or else a number."""
         name = base = readable(wanted) or otherwise
+        if folded(name) in self._taken:
+            name = readable(f"{base} {qualifier}")
         while folded(name) in self._taken:
             self._numbers[folded(base)] += 1
             number = f" {self._numbers[folded(base)] + 1}"

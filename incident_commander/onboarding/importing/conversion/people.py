@@ -20,14 +20,16 @@ MAX_ALIAS_LENGTH = 254
 """The length of the longest email address."""
 
 INVITE_THEM = "To let them sign in, choose or invite an account for each of them on the People tab of the On call page."
+_MAX_NAMED_IF_URGENT = 20
 _EDIT_THEM = "Edit them on the People tab of the On call page."
+_ADD_NUMBERS = "Add their phone numbers on the People tab of the On call page."
 _REMARKS = {
     "push": (
         "Push notifications to the app of {tool} cannot be imported, so another contact is paged at once for {names}.",
         "Invite them, so that they can turn on push notifications on their Account page.",
         False,
     ),
-    "email": ("Only an email address is known for {names}. An email may not wake anybody.", _EDIT_THEM, True),
+    "email": ("Only an email address is known for {names}. An email may not wake anybody.", _ADD_NUMBERS, True),
     "nothing": ("No phone number or email address is known for {names}, so they cannot be paged.", _EDIT_THEM, True),
     "invalid": ("A phone number or an email address is not valid, and was left out for {names}.", _EDIT_THEM, True),
     "long": (f"Only the first {MAX_LATER_CONTACTS + 1} notifications were imported for {{names}}.", _EDIT_THEM, False),
@@ -56,10 +58,7 @@ def merge_people(merge: Merge, people: Sequence[Person], accounts: Sequence[str]
     """Add the people who are not in the routes yet, and return everybody's name by their ID in the old tool."""
     section, known = merge.section("people"), recognised(merge, people)
     taken = {folded(each) for name, person in section.items() for each in names_of(name, person)}
-    names = {
-        each.id: known.get(each.id) or merge.new_name(each.name, readable(each.email.partition("@")[0]) or "Person")
-        for each in people
-    }
+    names = {each.id: known.get(each.id) or _new_name(merge, each) for each in people}
     taken.update(map(folded, (*names.values(), *accounts)))
     uses = Counter(key for each in people for key in {folded(alias) for alias in _aliases(each)})
     taken.update(key for key, count in uses.items() if count > 1)
@@ -75,6 +74,11 @@ def merge_people(merge: Merge, people: Sequence[Person], accounts: Sequence[str]
             remarks["aliases"].append(name)
     merge.findings += (_finding(merge.tool, key, remarks[key]) for key in _REMARKS if remarks[key])
     return names
+
+
+def _new_name(merge: Merge, person: Person) -> str:
+    mailbox = readable(person.email.partition("@")[0])
+    return merge.new_name(person.name, mailbox or "Person", f"({mailbox})" if mailbox else "")
 
 
 def _add(merge: Merge, person: Person, name: str, aliases: list[str], remarks: _Remarks) -> None:
@@ -159,7 +163,7 @@ def _finding(tool: str, remark: str, names: list[str]) -> Finding:
     return Finding(
         kind="person",
         subject=names[0] if len(names) == 1 else f"{len(names):,} people",
-        problem=problem.format(tool=tool, names=some_of(names, len(names) if affects_paging else MAX_NAMED)),
+        problem=problem.format(tool=tool, names=some_of(names, _MAX_NAMED_IF_URGENT if affects_paging else MAX_NAMED)),
         advice=advice,
         affects_paging=affects_paging,
     )

@@ -56,13 +56,15 @@ def plan_import(
     people = merge_people(merge, list({each.id: each for each in organisation.people}.values()), accounts)
     targets = Targets(merge, organisation, people, now)
     rules = Rules(merge, organisation, targets)
-    stand_in = rules.usual or _anybody(merge, people, targets)
+    stand_in = rules.fallback or _anybody(merge, people, targets)
     merge_routes(merge, rules.routes(stand_in), lambda: steps_of(stand_in, targets) | {"repeat": True})
     targets.remove_unused_step_teams()
     return ImportPlan(
         routes=_validated(merge.document),
         overrides=tuple(targets.overrides),
-        findings=tuple(dict.fromkeys((*organisation.findings, *merge.findings, *_general_findings(organisation)))),
+        findings=tuple(
+            dict.fromkeys((*_relevant_findings(organisation), *merge.findings, *_general_findings(organisation)))
+        ),
         people=people,
         schedules=targets.schedules,
         overwrites=tuple(dict.fromkeys(merge.overwrites)),
@@ -75,6 +77,15 @@ def _anybody(merge: Merge, people: Mapping[str, str], targets: Targets) -> Timel
         return Timeline({0: (Target(kind="schedule", id=next(iter(targets.schedules))),)})
     reachable = (old_id for old_id, name in people.items() if merge.section("people")[name]["notify"])
     return Timeline({0: (Target(kind="person", id=next(reachable, next(iter(people)))),)})
+
+
+def _relevant_findings(organisation: Organisation) -> list[Finding]:
+    """Return the importer's findings, without those about the steps of escalations that are not imported."""
+    used = {each.escalation for each in organisation.rules}
+    unused = {each.name for each in organisation.escalations} - {
+        each.name for each in organisation.escalations if each.id in used
+    }
+    return [each for each in organisation.findings if each.kind != "escalation" or each.subject not in unused]
 
 
 def _general_findings(organisation: Organisation) -> list[Finding]:

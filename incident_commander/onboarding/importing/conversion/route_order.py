@@ -7,7 +7,8 @@ from ....domain.texts.messages import some_of
 from ....paging.routes.documents import Document, plain
 from ....paging.routes.routing_file import Route
 from ..model import Finding
-from .merging import MAX_NAMED, Merge
+from .escalations import MAX_ESCALATIONS_AT_ONCE
+from .merging import MAX_NAMED, ORIGIN, Merge
 
 
 def merge_routes(merge: Merge, imported: Sequence[Document], default: Callable[[], Document]) -> None:
@@ -26,10 +27,22 @@ def merge_routes(merge: Merge, imported: Sequence[Document], default: Callable[[
     if not routes or not routes[-1].is_for_all:
         routes.append(Route.model_validate(default()))
     merge.document["routes"] = [plain(each) for each in routes]
-    problem = f"Alerts that match no other route page {some_of(routes[-1].notify or routes[-1].then, MAX_NAMED)}."
-    advice = "To page somebody else, edit the last route on the Escalation tab of the On call page."
-    merge.findings.append(
-        Finding(kind="rule", subject="All other alerts", problem=problem, advice=advice, affects_paging=False)
+    merge.findings.append(_last_route(merge, routes))
+
+
+def _last_route(merge: Merge, routes: Sequence[Route]) -> Finding:
+    """Say who is paged if a sender does not identify its team, service or integration."""
+    teams, of_step = merge.section("teams"), merge.origin("step", "")
+    paged: list[str] = []
+    for name in routes[-1].notify or routes[-1].then:
+        paged += teams[name]["members"] if teams.get(name, {}).get(ORIGIN, "").startswith(of_step) else [name]
+    return Finding(
+        kind="account",
+        subject="All other alerts",
+        problem=f"Alerts that match no other route page {some_of(paged, MAX_ESCALATIONS_AT_ONCE)}.",
+        advice="Check in trial mode that each sender's alerts take the intended route. To page somebody else for the "
+        "rest, edit the last route on the Escalation tab of the On call page.",
+        affects_paging=len(routes) > 1,
     )
 
 

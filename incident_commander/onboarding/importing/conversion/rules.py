@@ -3,11 +3,12 @@
 from collections import Counter
 from collections.abc import Iterator, Mapping
 
+from ....domain.texts.messages import some_of
 from ....paging.routes.documents import Document
 from ..model import Finding, Organisation, Rule
 from .conditions import conditions_of, expressible
-from .escalations import Timeline, steps_of, timeline_of
-from .merging import ORIGIN, Merge
+from .escalations import Timeline, first_responders, steps_of, timeline_of
+from .merging import MAX_NAMED, ORIGIN, Merge
 from .targets import Targets
 from .widening import Routed, widened
 
@@ -19,7 +20,7 @@ class Rules:
     """Converts the rules of an organisation.
 
     Attributes:
-        usual: The escalation that most rules use. It is paged if it is not known who should be.
+        fallback: Who is paged if it is not known who should be, or None if no escalation pages anybody.
     """
 
     def __init__(self, merge: Merge, organisation: Organisation, targets: Targets) -> None:
@@ -31,7 +32,7 @@ class Rules:
             each.id: timeline_of(merge, each, targets) for each in organisation.escalations if each.id in used
         }
         candidates = (self._timelines.get(old_id) for old_id, _ in used.most_common())
-        self.usual = next((each for each in candidates if each and each.steps), None)
+        self.fallback = first_responders([each for each in candidates if each and each.steps])
         for each in (each for each in organisation.escalations if each.id not in used):
             problem = "The escalation was not imported, because no routing rule uses it."
             advice = "If alerts are sent to it directly, add a route for them on the On call page."
@@ -60,7 +61,7 @@ class Rules:
             timeline = self._timelines.get(rule.escalation)
             if timeline is None:
                 timeline = stand_in
-                names = ", ".join(name for each in stand_in.steps[0] for name in self._targets.names(each))
+                names = some_of([name for each in stand_in.steps[0] for name in self._targets.names(each)], MAX_NAMED)
                 problem = f"The rule's escalation is missing or has nobody to page, so its route pages {names}."
                 self._report(rule, problem, "Choose its steps on the Escalation tab of the On call page.")
             self._report_differences(rule, mutes=not timeline.steps)
@@ -79,7 +80,7 @@ class Rules:
             problem = "The rule mutes alerts at certain hours. Here, alerts that still fire afterwards page somebody."
             self._report(rule, problem, _CHECK_ROUTE, affects_paging=False)
         elif mutes and rule.conditions:
-            problem = "The rule mutes alerts. Here, it also applies to synonyms, such as env=prod for env=production."
+            problem = "These alerts notify nobody, as in the old tool."
             self._report(rule, problem, _CHECK_ROUTE, affects_paging=False)
         if not mutes and "low" in (rule.severities or ()):
             problem = "The rule pages for low-severity alerts. Here, those alerts notify nobody."

@@ -3,22 +3,22 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+from zoneinfo import ZoneInfo
 
 from pydantic import ValidationError
 
 from ....domain.override import Override
+from ....domain.texts.wording import counted
 from ....paging.routes.documents import Document
 from ....paging.schedules.model import MOST_LAYERS, Layer, Schedule
-from ....paging.schedules.rotation import rotation_covers
-from ....paging.schedules.turns import turns_of
 from ....paging.schedules.wording import time_text
 from .. import model
-from .schedules_layers import layer_of
+from ..sources.source import COMPARED_PERIOD
+from .schedules_gaps import gaps_of_deleted_users, has_planned_gaps
+from .schedules_layers import UNUSABLE, layer_of
 from .schedules_overrides import IMPORTED_PREFIX, Change, changes_of, outside, overrides_of, replaces_everybody
+from .schedules_readings import best_readings, clock_is_unproven
 
-_GAP_SEARCH = timedelta(weeks=4)
-"""How long a rotation is examined for gaps that are part of its design."""
 _ADD_A_LAYER = "Add a layer for it on the On call page."
 
 
@@ -70,7 +70,7 @@ class _Conversion:
     def check_zone(self) -> None:
         try:
             self.zone = ZoneInfo(self.schedule.time_zone)
-        except (ZoneInfoNotFoundError, ValueError, OSError):
+        except UNUSABLE:
             problem = f"The time zone {self.schedule.time_zone!r} is not known, so the schedule uses UTC."
             self._report(problem, "Choose the schedule's time zone on the On call page.")
 
@@ -87,6 +87,8 @@ class _Conversion:
 
     def rotation(self) -> tuple[Document | None, list[Change]]:
         rotations = self._usable_rotations()
+        self._report_deleted_users(rotations)
+        self._report_unproven_clock(rotations)
         layers = self._layers(rotations)
         changes = self.overrides(rotations, layers)
         if self.schedule.ical_overrides:
@@ -97,7 +99,7 @@ class _Conversion:
             self._report(problem, "If you still need it, add it on the On call page, and add it to its routes.")
             return None, []
         document: Document = {"time_zone": self.zone.key, "layers": layers}
-        if rotations and _has_planned_gaps(rotations, self.now):
+        if rotations and has_planned_gaps(rotations, self.now):
             document["warn_of_gaps"] = False
         return document, changes
 
@@ -125,7 +127,8 @@ class _Conversion:
     def _usable_rotations(self) -> list[model.Rotation]:
         """Return the rotations that have not ended and can be layers, from the lowest level to the highest."""
         usable = []
-        for rotation in sorted(self.schedule.rotations, key=lambda each: each.level):
+        rotations = best_readings(self.schedule.rotations, self.schedule.final_shifts or (), self.now)
+        for rotation in sorted(rotations, key=lambda each: each.level):
             begins = max(self.now, rotation.starts_at or rotation.first_turn_at)
             if any(rotation.turns) and (rotation.ends_at is None or rotation.ends_at > begins) and self._fits(rotation):
                 usable.append(rotation)
@@ -139,7 +142,7 @@ class _Conversion:
     def _fits(self, rotation: model.Rotation) -> bool:
         try:
             layer = Layer.model_validate(layer_of(rotation, rotation.turns, self.zone.key, self.now))
-        except (ZoneInfoNotFoundError, ValueError, OSError, OverflowError):
+        except UNUSABLE:
             reason = "its time zone, its dates or the length of its turns cannot be used here"
             self._report(f"The rotation {rotation.name!r} was not imported, because {reason}.", _ADD_A_LAYER)
             return False
@@ -153,14 +156,6 @@ class _Conversion:
         previous_level = None
         for rotation in rotations:
             turns = [self._names(turn) for turn in rotation.turns]
-            if any(each not in self.people for turn in rotation.turns for each in turn):
-                outcome = (
-                    "Their turns are kept without them" if any(turns) else "Nobody else is in it, so it was left out"
-                )
-                problem = (
-                    f"The rotation {rotation.name!r} includes a user who was deleted or cannot be paged. {outcome}."
-                )
-                self._report(problem, "Check on the On call page that somebody else covers those turns.")
             if any(turns):
                 joins: Document = {"joins_previous": True} if rotation.level == previous_level else {}
                 layers.append(layer_of(rotation, turns, self.zone.key, self.now) | joins)
@@ -169,6 +164,28 @@ class _Conversion:
 
     def _names(self, ids: Sequence[str]) -> list[str]:
         return list(dict.fromkeys(self.people[each] for each in ids if each in self.people))
+
+    def _report_deleted_users(self, rotations: Sequence[model.Rotation]) -> None:
+        if all(person in self.people for each in rotations for turn in each.turns for person in turn):
+            return
+        end = self.now + COMPARED_PERIOD
+        gaps = gaps_of_deleted_users(rotations, self.schedule.overrides, self.people, self.now, end)
+        cause = "A user who was deleted or cannot be paged still has turns"
+        period = f"in the next {COMPARED_PERIOD.days} days"
+        if gaps:
+            first = time_text(gaps[0], self.zone)
+            problem = f"{cause}, which leaves {counted(len(gaps), 'gap')} {period}, starting on {first}."
+        else:
+            problem = f"{cause}, but this leaves no gap {period}."
+        self._report(problem, "Give those turns to somebody else on the On call page.", affects_paging=bool(gaps))
+
+    def _report_unproven_clock(self, rotations: Sequence[model.Rotation]) -> None:
+        if any(clock_is_unproven(each, self.schedule.final_shifts or (), self.now) for each in rotations):
+            problem = (
+                "Hourly handovers here keep their local time when the clocks change. The compared period does not show "
+                "whether the old tool moves them by an hour."
+            )
+            self._report(problem, "Check the handover times after the next clock change.", affects_paging=False)
 
     def _report_override(self, override: model.Override) -> None:
         subject = (
@@ -182,8 +199,11 @@ class _Conversion:
             problem = f"{subject} leaves nobody on call. Here, the people who are scheduled stay on call."
         self._report(problem, "Check who is on call in that period, and add an override or a layer if necessary.")
 
-    def _report(self, problem: str, advice: str) -> None:
-        self.findings.append(model.Finding(kind="schedule", subject=self.schedule.name, problem=problem, advice=advice))
+    def _report(self, problem: str, advice: str, *, affects_paging: bool = True) -> None:
+        name = self.schedule.name
+        self.findings.append(
+            model.Finding(kind="schedule", subject=name, problem=problem, advice=advice, affects_paging=affects_paging)
+        )
 
 
 def _as_rotation(override: model.Override, zone: ZoneInfo) -> model.Rotation:
@@ -195,15 +215,3 @@ def _as_rotation(override: model.Override, zone: ZoneInfo) -> model.Rotation:
         ends_at=override.ends_at,
         time_zone=zone.key,
     )
-
-
-def _has_planned_gaps(rotations: Sequence[model.Rotation], now: datetime) -> bool:
-    """Return whether the rotations would leave gaps even if none of them ended and no user had been deleted."""
-    lasting = [each for each in rotations if each.ends_at is None] or rotations
-    layers = [layer_of(each.updated({"ends_at": None}), each.turns, "UTC", now) for each in lasting]
-    start = max(now, *(each.starts_at or each.first_turn_at for each in lasting))
-    covers = rotation_covers(
-        Schedule.model_validate({"time_zone": "UTC", "layers": layers}), start, start + _GAP_SEARCH
-    )
-    everybody = [person for each in lasting for turn in each.turns for person in turn]
-    return not all(turn.people for turn in turns_of(covers, start, start + _GAP_SEARCH, everybody))

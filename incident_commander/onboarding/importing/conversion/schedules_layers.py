@@ -2,17 +2,18 @@
 
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime, timedelta
-from zoneinfo import ZoneInfo
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from ....domain.hours import DAYS
 from ....paging.routes.documents import Document
 from ....paging.schedules.model import ROTATION_UNITS
 from ....paging.schedules.shifts import BEHIND
 from ..model import Rotation, Window
+from ..sources.times import DAY_MINUTES, WEEK_MINUTES
 
+UNUSABLE = (ZoneInfoNotFoundError, ValueError, OSError, OverflowError)
+"""What is raised for a time zone or a rotation that a schedule cannot have."""
 _HOUR, _DAY, _WEEK = ROTATION_UNITS["hourly"], ROTATION_UNITS["daily"], ROTATION_UNITS["weekly"]
-_MINUTES_IN_DAY = 24 * 60
-_MINUTES_IN_WEEK = 7 * _MINUTES_IN_DAY
 
 
 def layer_of(rotation: Rotation, turns: Sequence[Sequence[str]], schedule_zone: str, now: datetime) -> Document:
@@ -44,19 +45,17 @@ def hours_of(windows: Iterable[Window]) -> list[str]:
     """Return windows as weekly hours, such as `Mon-Fri 09:00-17:00 Europe/Berlin`. It is empty if they always apply."""
     days_by_range: dict[tuple[int, int, str], set[int]] = {}
     for window in windows:
-        day, start = divmod(window.start_minute % _MINUTES_IN_WEEK, _MINUTES_IN_DAY)
+        day, start = divmod(window.start_minute % WEEK_MINUTES, DAY_MINUTES)
         length = window.end_minute - window.start_minute
-        if length >= _MINUTES_IN_WEEK:
+        if length >= WEEK_MINUTES:
             return []
         days_by_range.setdefault((start, start + length, window.time_zone), set()).add(day)
     hours = []
     for (start, end, zone), days in days_by_range.items():
-        if end - start < _MINUTES_IN_DAY or end == _MINUTES_IN_DAY:
-            hours.append(
-                f"{_days_text(days)} {_clock(start)}-{'24:00' if end == _MINUTES_IN_DAY else _clock(end)} {zone}"
-            )
+        if end - start < DAY_MINUTES or end == DAY_MINUTES:
+            hours.append(f"{_days_text(days)} {_clock(start)}-{'24:00' if end == DAY_MINUTES else _clock(end)} {zone}")
         else:
-            ends = ((day, (day + end // _MINUTES_IN_DAY) % 7) for day in sorted(days))
+            ends = ((day, (day + end // DAY_MINUTES) % 7) for day in sorted(days))
             hours += (f"{DAYS[day]} {_clock(start)}-{DAYS[last]} {_clock(end)} {zone}" for day, last in ends)
     return hours
 

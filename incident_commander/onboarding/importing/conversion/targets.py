@@ -35,10 +35,10 @@ class Targets:
         self._step_teams: dict[str, str] = {}
         self.schedules: dict[str, str] = {}
         self.overrides: list[Override] = []
+        for schedule in self._old_schedules.values():  # first, so that they keep a name that a team shares
+            self._add_schedule(schedule, now)
         for team in organisation.teams:
             self._add_team(team)
-        for schedule in self._old_schedules.values():
-            self._add_schedule(schedule, now)
 
     def names(self, target: Target) -> list[str]:
         """Return the names that stand for a target. There are none if it was deleted or has nobody in it."""
@@ -84,7 +84,7 @@ class Targets:
 
     def _set_team(self, origin: str, wanted: str, members: list[str]) -> str:
         teams = self._merge.section("teams")
-        name = self._merge.earlier_name("teams", origin) or self._merge.new_name(wanted, "Team")
+        name = self._merge.earlier_name("teams", origin) or self._merge.new_name(wanted, "Team", "team")
         if name in teams and set(before := teams[name]["members"]) != set(members):
             self._merge.overwrites.append(
                 f"The members of the team {name} would be {some_of(members, MAX_NAMED)} "
@@ -95,7 +95,7 @@ class Targets:
 
     def _add_schedule(self, schedule: Schedule, now: datetime) -> None:
         merge, origin = self._merge, self._merge.origin("schedule", schedule.id)
-        name = merge.earlier_name("schedules", origin) or merge.new_name(schedule.name, "Schedule")
+        name = merge.earlier_name("schedules", origin) or merge.new_name(schedule.name, "Schedule", "schedule")
         converted = convert_schedule(schedule, name, self._people, now)
         merge.findings += converted.findings
         before, after = merge.section("schedules").get(name), converted.document

@@ -2,9 +2,17 @@
 
 import re
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from ....domain.matchers import LONGEST_MATCHER, LabelMatcher, expression
 from ..model import Condition
+
+
+class Alternative(NamedTuple):
+    """One way in which a rule can match. All of its conditions must hold, including those that were not understood."""
+
+    conditions: tuple[Condition, ...] = ()
+    unknown: tuple[str, ...] = ()
 
 
 def escaped(text: str) -> str:

@@ -1,14 +1,15 @@
-"""Converts the weekly hours and the handover times of other tools."""
+"""Converts the weekly hours and the shifts of other tools."""
 
-from collections.abc import Iterable, Sequence
-from datetime import datetime, timedelta
-from zoneinfo import ZoneInfo
+from collections.abc import Iterable
+from datetime import datetime
 
 from ..model import Shift, Window
 
 DAY_MINUTES = 24 * 60
 WEEK_MINUTES = 7 * DAY_MINUTES
 EVERY_DAY = range(7)
+WEEKDAYS = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
+"""The days of the week in a recurrence rule of RFC 5545."""
 
 
 def windows_on(days: Iterable[int], start_minute: int, minutes: int, zone: str) -> tuple[Window, ...]:
@@ -21,26 +22,6 @@ def windows_on(days: Iterable[int], start_minute: int, minutes: int, zone: str) 
 def minutes_between(start_minute: int, end_minute: int, cycle_minutes: int) -> int:
     """Return the length of a range in a day or a week. A range that ends at its start lasts the whole cycle."""
     return (end_minute - start_minute) % cycle_minutes or cycle_minutes
-
-
-def on_the_clock(start: datetime, end: datetime, zone: str) -> timedelta:
-    """Return the time between two moments as a local clock shows it."""
-    return end.astimezone(ZoneInfo(zone)) - start.astimezone(ZoneInfo(zone))
-
-
-def handover_zone(first_turn_at: datetime, turn_length: timedelta, zone: str, handovers: Sequence[datetime]) -> str:
-    """Return the zone in which a rotation's handovers keep their time of day.
-
-    Turns of whole days keep their local time. The APIs do not specify what other turns do when the clocks change, so
-    the `handovers` that the tool has computed decide.
-    """
-    if not turn_length % timedelta(days=1):
-        return zone
-
-    def explained(candidate: str) -> int:
-        return sum(not on_the_clock(first_turn_at, each, candidate) % turn_length for each in handovers)
-
-    return max((zone, "UTC"), key=explained)
 
 
 def within(shifts: Iterable[Shift], start: datetime, end: datetime) -> tuple[Shift, ...]:

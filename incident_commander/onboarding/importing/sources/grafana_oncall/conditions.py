@@ -3,10 +3,9 @@
 import ast
 import re
 from itertools import product
-from typing import NamedTuple
 
 from ...model import Condition
-from ..conditions import escaped, matching, one_of
+from ..conditions import Alternative, escaped, matching, one_of
 
 MAX_ALTERNATIVES = 20
 MAX_TEMPLATE_CHARACTERS = 2000
@@ -28,13 +27,6 @@ _NOT_LABELS = frozenset((
 """The fields of Alertmanager's and Grafana's payloads, and the usual annotations."""
 _SIMPLE_PATTERN = re.compile(r"(?P<start>\^?)(?P<body>(?:[A-Za-z0-9_/ -]|\.[*+]?|\([A-Za-z0-9_/ |-]+\))+)(?P<end>\$?)")
 """A regular expression that means the same to Python and to RE2."""
-
-
-class Alternative(NamedTuple):
-    """One way in which a route can match. All of its conditions must hold, including those that were not understood."""
-
-    conditions: tuple[Condition, ...] = ()
-    unknown: tuple[str, ...] = ()
 
 
 def of_regex(pattern: str, *, has_labels: bool) -> Alternative:

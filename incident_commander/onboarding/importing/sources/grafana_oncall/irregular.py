@@ -4,7 +4,8 @@ from calendar import monthrange
 from datetime import date, datetime, timedelta
 
 from ... import model
-from .rotations import DAY, WEEKDAYS, Recurrence
+from ..times import WEEKDAYS
+from .rotations import DAY, Recurrence
 
 MAX_EVENTS = 30
 """Each event becomes a layer, and a schedule has a limited number of those."""

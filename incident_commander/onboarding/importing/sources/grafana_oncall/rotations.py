@@ -10,9 +10,9 @@ from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from ... import model
+from ..times import WEEKDAYS
 from . import shapes
 
-WEEKDAYS = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 DAY, WEEK = timedelta(days=1), timedelta(weeks=1)
 MAX_INTERVAL = 1000
 _MINUTE = timedelta(minutes=1)
@@ -27,7 +27,6 @@ class Recurrence:
 
     Attributes:
         is_web: Whether it was made in the browser. Then `rotation_start` and `until` can cut events short.
-        upcoming: The schedule's final shifts, which begin no earlier than `now`.
         delay: How long after the shift's own events this part of them begins.
     """
 
@@ -38,13 +37,10 @@ class Recurrence:
     start: datetime
     duration: timedelta
     now: datetime
-    upcoming: Sequence[model.Shift]
     delay: timedelta = timedelta()
 
     @classmethod
-    def of(
-        cls, shift: shapes.Shift, schedule: shapes.Schedule, now: datetime, upcoming: Sequence[model.Shift]
-    ) -> "Recurrence":
+    def of(cls, shift: shapes.Shift, schedule: shapes.Schedule, now: datetime) -> "Recurrence":
         """Raises ValueError or ZoneInfoNotFoundError if the shift cannot be used."""
         if shift.duration <= 0 or (shift.interval or 1) > MAX_INTERVAL:
             raise ValueError("the duration or the interval is out of range")
@@ -53,7 +49,7 @@ class Recurrence:
         zone = ZoneInfo(shift.time_zone or (None if is_web else schedule.time_zone) or "UTC")
         first = shift.start_rotation_from_user_index or 0
         groups = (*shift.rolling_users[first:], *shift.rolling_users[:first]) or (shift.users,)
-        return cls(shift, zone, is_web, groups, shift.start, timedelta(seconds=shift.duration), now, upcoming)
+        return cls(shift, zone, is_web, groups, shift.start, timedelta(seconds=shift.duration), now)
 
     @property
     def interval(self) -> int:
@@ -200,24 +196,20 @@ def _limited(event: Recurrence, rotation: model.Rotation, step: timedelta) -> mo
     else:
         skipped = max(0, -((event.start - event.delay - rotation_start) // step)) if event.is_rolling else 0
         start = event.start + skipped * step
-    return rotation.updated(
-        {"starts_at": event.moment(start), "ends_at": event.until and _end(event, event.until, step)}
-    )
+    ends = _possible_ends(event, event.until, step) if event.until else [None]
+    likely, *others = (rotation.updated({"starts_at": event.moment(start), "ends_at": end}) for end in ends)
+    return likely.updated({"alternatives": tuple(others)})
 
 
-def _end(event: Recurrence, until: datetime, step: timedelta) -> datetime:
-    """Return `until` if it cuts the last event short, and otherwise the end of that event."""
+def _possible_ends(event: Recurrence, until: datetime, step: timedelta) -> list[datetime]:
+    """Return when a shift may end: at `until` if that cuts the last event short, and otherwise with that event."""
     origin = event.start - event.delay
     last = origin + (until.astimezone(event.zone).replace(tzinfo=None) - origin) // step * step
-    if event.is_web:
-        # The code means to cut it, but with its current calendar library it does not. The final schedule tells which.
-        end = event.moment(last + timedelta(seconds=event.shift.duration))
-        running = (each for each in event.upcoming if each.starts_at < until or each.starts_at <= event.now)
-        is_cut = not any(each.ends_at == end and each.person in group for each in running for group in event.groups)
-    else:
-        is_cut = not event.shift.by_day and last < origin + len(event.groups) * event.period  # a group's first event
     completed = event.moment(last + event.delay + event.duration)
-    return min(until, completed) if is_cut else completed
+    if event.is_web:  # the code means to cut the event, but with its current calendar library it does not
+        return sorted({min(until, completed), completed})
+    is_first_of_group = not event.shift.by_day and last < origin + len(event.groups) * event.period
+    return [min(until, completed) if is_first_of_group else completed]
 
 
 def _padded(event: Recurrence, units: int) -> Groups:

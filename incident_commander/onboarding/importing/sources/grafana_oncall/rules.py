@@ -4,8 +4,9 @@ from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
 from ... import model
+from ..conditions import Alternative
 from . import shapes
-from .conditions import Alternative, of_regex, of_template
+from .conditions import of_regex, of_template
 
 INTEGRATION_LABEL = "integration"
 """The label that tells integrations apart. All alerts arrive at the same URLs here, so their senders must add it."""
@@ -58,11 +59,14 @@ def _rules(
 ) -> Iterator[model.Rule]:
     scope = () if is_alone else (model.Condition(label=INTEGRATION_LABEL, operator="=", value=integration.title),)
     if scope:
-        label = f'{INTEGRATION_LABEL}="{integration.title}"'
         problem = (
-            f"This integration has no URL of its own here, so its routes match only alerts with the label {label}."
+            "Integrations have no URLs of their own here, so their routes match only alerts that name the integration. "
+            "Other alerts take the last route."
         )
-        advice = "Add that label in the sender, or change the routes to match a label that its alerts already have."
+        advice = (
+            f'Add a label such as {INTEGRATION_LABEL}="NAME" in each sender, with the name that is listed here, or '
+            "change the routes to match a label that the alerts already have."
+        )
         findings.append(_finding(integration, problem, advice))
     if any(each.slack and each.slack.channel_id for each in routes):
         problem = "The Slack channels to which its routes post were not imported."

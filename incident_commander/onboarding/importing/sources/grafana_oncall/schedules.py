@@ -36,7 +36,7 @@ def schedule_of(
             if shift.type == "override":
                 overrides.append(_override(shift, people))
                 continue
-            converted, problem = _rotations(Recurrence.of(shift, schedule, now, final_shifts or ()))
+            converted, problem = _rotations(Recurrence.of(shift, schedule, now))
         except _INVALID:
             converted, problem = [], "was not imported, because its times or its recurrence rule cannot be used here"
         rotations += converted

@@ -112,8 +112,9 @@ _DIFFERENCES = (
     Finding(
         kind="account",
         subject="Teams of alerts",
-        problem="A team's routes apply only to alerts that identify the team. An alert for several teams takes only "
-        "the first matching route, and responders that are not teams are not paged.",
+        problem="A team's routes apply only to alerts that identify the team. Other alerts take the last route. "
+        "An alert for several teams takes only the first matching route, even if that notifies nobody. Responders "
+        "that are not teams are not paged.",
         advice="Make sure that each sender lists the team in responders, sends a team label, or uses a key whose name "
         "in IC_ALERT_SECRETS is TEAM/SENDER.",
     ),

@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 
 from ...model import Finding, Override, Rotation, Schedule, Shift
 from ..source import COMPARED_PERIOD
-from ..times import handover_zone, on_the_clock, within
+from ..times import within
 from . import shapes
 from .fetching import Account
 from .restrictions import windows_of
@@ -71,38 +71,15 @@ class _ScheduleReader:
                 )
 
     def _rotation(self, name: str, stored: shapes.Rotation) -> Rotation:
-        zone = self.stored.timezone
-        length = _TURN_UNITS[stored.type] * (stored.length or 1)
-        windows = windows_of(stored.time_restriction, zone)
-        periods = self._regular_periods(stored)
-        handovers = [] if windows else [each.start_date for each in periods]
-        is_restricted_daily = bool(windows) and stored.type == "daily"
         return Rotation(
             name=name,
             turns=tuple(map(self._people, stored.participants)),
-            turn_length=length,
+            turn_length=_TURN_UNITS[stored.type] * (stored.length or 1),
             first_turn_at=stored.start_date,
             ends_at=stored.end_date,
-            time_zone=handover_zone(stored.start_date, length, zone, handovers),
-            windows=windows,
-            skips_uncovered_days=is_restricted_daily and not self._counts_every_day(stored, length, periods),
+            time_zone=self.stored.timezone,
+            windows=windows_of(stored.time_restriction, self.stored.timezone),
         )
-
-    def _regular_periods(self, rotation: shapes.Rotation) -> list[shapes.Period]:
-        timeline = self.account.timelines[self.stored.id]
-        listed = timeline.final_timeline.rotations if timeline else []
-        return [
-            period for each in listed if each.id == rotation.id for period in each.periods if period.type == "default"
-        ]
-
-    def _counts_every_day(self, rotation: shapes.Rotation, length: timedelta, periods: list[shapes.Period]) -> bool:
-        """Return whether the timeline advances a rotation on days without a shift too, which the API does not state."""
-        for period in periods:
-            turn = on_the_clock(rotation.start_date, period.start_date, self.stored.timezone) // length
-            expected = rotation.participants[turn % len(rotation.participants)]
-            if period.recipient.type == "user" and period.recipient.id != expected.id:
-                return False
-        return True
 
     def _people(self, participant: shapes.Reference) -> tuple[str, ...]:
         if participant.type == "none":

@@ -225,7 +225,6 @@ class Forwarding(_Shape):
 class Period(_Shape):
     """A shift in a timeline."""
 
-    type: str = "default"
     start_date: AwareDatetime
     end_date: AwareDatetime
     recipient: Reference = Reference(type="none")
@@ -234,7 +233,6 @@ class Period(_Shape):
 class TimelineRotation(_Shape):
     """The shifts of one rotation."""
 
-    id: str = ""
     periods: list[Period] = []
 
 

@@ -37,13 +37,10 @@ def unconverted(account: Account) -> Iterator[Finding]:
 
 def _integration(integration: shapes.Integration, account: Account) -> Finding:
     team = account.teams.get(integration.team_id)
-    if team:
-        routing = f"name its key {team.name}/{integration.name} in IC_ALERT_SECRETS, or send the label team={team.name}"
-    else:
-        routing = "make sure that its alerts list a team in responders or have a team label"
     return Finding(
         kind="rule",
         subject=integration.name,
-        problem=f"The key, filters and field templates of this {integration.type} integration were not imported.",
-        advice=f"If it sends alerts, point it at Incident Commander, and {routing}.",
+        problem=f"Alerts from here must identify {f'the team {team.name}' if team else 'their team'}.",
+        advice="Integrations, with their keys, filters and templates, were not imported. Point each sender at Incident "
+        "Commander, and name its key TEAM/SENDER in IC_ALERT_SECRETS, or send a team label.",
     )

@@ -23,7 +23,7 @@ async def _read(client: Client, now: datetime, report: ReportProgress) -> Organi
         compared_until=now + COMPARED_PERIOD,
         people=people_of(account, findings),
         teams=teams_of(account),
-        schedules=schedules_of(account, now),
+        schedules=schedules_of(account, now, findings),
         escalations=escalations_of(account, rules, findings),
         rules=rules,
         findings=tuple(dict.fromkeys((*findings, *unconverted(account)))),

@@ -24,19 +24,21 @@ class Account:
 
     Attributes:
         overrides: The overrides by the ID of their schedule.
+        shift_based: Each shift-based schedule with its overrides.
         routers: Each event orchestration with its router.
-        event_rule_owners: The names of the orchestrations, services and rulesets whose rules can change events.
+        event_rules: The rules that change events, by the ID of their orchestration or service, if they could be read.
     """
 
     users: list[shapes.User] = field(default_factory=list)
     teams: list[Reference] = field(default_factory=list)
     schedules: list[shapes.Schedule] = field(default_factory=list)
     overrides: dict[str, list[shapes.Entry]] = field(default_factory=dict)
-    shift_based_schedules: list[Reference] = field(default_factory=list)
+    shift_based: list[tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]]] = field(default_factory=list)
     policies: list[shapes.EscalationPolicy] = field(default_factory=list)
     services: list[shapes.Service] = field(default_factory=list)
     routers: list[tuple[shapes.Orchestration, shapes.Path]] = field(default_factory=list)
-    event_rule_owners: set[str] = field(default_factory=set)
+    rulesets: list[tuple[shapes.Ruleset, list[shapes.RulesetRule]]] = field(default_factory=list)
+    event_rules: dict[str, shapes.Path] = field(default_factory=dict)
     maintenance: list[shapes.MaintenanceWindow] = field(default_factory=list)
 
 
@@ -61,10 +63,9 @@ class _Fetcher:
         account.teams = await optional(self._list(Page[Reference], "teams"), "Teams", findings)
 
         schedules = await self._list(Page[Reference], "schedules")
-        newer = await optional(self._list(Page[Reference], "v3/schedules"), "Shift-based schedules", findings)
-        layered = {each.id for each in schedules}
-        account.shift_based_schedules = [each for each in newer if each.id not in layered]
-        account.schedules = await Stage(report, "Reading schedules", 0.3, 0.6).read_each(schedules, self._schedule)
+        account.schedules = await Stage(report, "Reading schedules", 0.3, 0.5).read_each(schedules, self._schedule)
+        shift_based = self._shift_based_schedules(Stage(report, "Reading schedules", 0.5, 0.6))
+        account.shift_based = await optional(shift_based, "Shift-based schedules", findings)
 
         services = Stage(report, "Reading services", 0.6, 0.9)
         services.reached(0, 1)
@@ -80,8 +81,7 @@ class _Fetcher:
     async def _event_rules(self, stage: Stage) -> None:
         windows = self._list(Page[shapes.MaintenanceWindow], "maintenance_windows", {"filter": "open"})
         self.account.maintenance = await optional(windows, "Maintenance windows", self.findings)
-        rulesets = await optional(self._list(Page[Reference], "rulesets"), "Rulesets", self.findings)
-        self.account.event_rule_owners.update(each.title for each in rulesets)
+        self.account.rulesets = await optional(self._rulesets(), "Rulesets", self.findings)
         self.account.routers = await optional(self._routers(stage), "Event orchestrations", self.findings)
 
     async def _schedule(self, listed: Reference) -> shapes.Schedule:
@@ -93,20 +93,40 @@ class _Fetcher:
         self.account.overrides[listed.id] = overrides.entries
         return answer.schedule
 
+    async def _shift_based_schedules(
+        self, stage: Stage
+    ) -> list[tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]]]:
+        listed = await self._list(Page[Reference], "v3/schedules")
+        layered = {each.id for each in self.account.schedules}
+        return await stage.read_each([each for each in listed if each.id not in layered], self._shift_based)
+
+    async def _shift_based(self, listed: Reference) -> tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]]:
+        path = f"v3/schedules/{segment(listed.id)}"
+        computed = {**self._period(COMPARED_PERIOD), "overflow": "true", "include[]": "final_schedule"}
+        answer = await self.client.get(shapes.ShiftScheduleAnswer, path, computed)
+        untruncated = {**self._period(OVERRIDES_PERIOD), "overflow": "true"}
+        return answer.schedule, await self._list(Page[shapes.ShiftOverride], f"{path}/overrides", untruncated)
+
+    async def _rulesets(self) -> list[tuple[shapes.Ruleset, list[shapes.RulesetRule]]]:
+        return [
+            (each, await self._list(Page[shapes.RulesetRule], f"rulesets/{segment(each.id)}/rules"))
+            for each in await self._list(Page[shapes.Ruleset], "rulesets")
+        ]
+
     def _period(self, length: timedelta) -> dict[str, str]:
         start = self.now.astimezone(UTC).replace(microsecond=0)
         end = start + length + timedelta(seconds=1 if self.now.microsecond else 0)
         return {"since": f"{start:%Y-%m-%dT%H:%M:%SZ}", "until": f"{end:%Y-%m-%dT%H:%M:%SZ}"}
 
     async def _service_rules(self, service: shapes.Service) -> None:
-        await self._note_rules(service, f"event_orchestrations/services/{segment(service.id)}", "Service event rules")
+        await self._read_rules(service, f"event_orchestrations/services/{segment(service.id)}", "Service event rules")
 
-    async def _note_rules(self, owner: Reference, path: str, subject: str) -> None:
+    async def _read_rules(self, owner: Reference, path: str, subject: str) -> None:
         answer = await if_available(self.client.get(shapes.PathAnswer, path))
         if answer is None:
             self.findings.append(unavailable(subject))
-        elif answer.orchestration_path.rules:
-            self.account.event_rule_owners.add(owner.title)
+        else:
+            self.account.event_rules[owner.id] = answer.orchestration_path
 
     async def _routers(self, stage: Stage) -> list[tuple[shapes.Orchestration, shapes.Path]]:
         return await stage.read_each(await self._list(Page[Reference], "event_orchestrations"), self._router)
@@ -114,7 +134,7 @@ class _Fetcher:
     async def _router(self, listed: Reference) -> tuple[shapes.Orchestration, shapes.Path]:
         path = f"event_orchestrations/{segment(listed.id)}"
         orchestration = (await self.client.get(shapes.OrchestrationAnswer, path)).orchestration
-        await self._note_rules(listed, f"{path}/global", "Global event rules")
+        await self._read_rules(listed, f"{path}/global", "Global event rules")
         return orchestration, (await self.client.get(shapes.PathAnswer, f"{path}/router")).orchestration_path
 
     async def _list(

@@ -1,14 +1,21 @@
-"""Converts PagerDuty's services and the routers of its event orchestrations into rules."""
+"""Converts PagerDuty's services, the routers of its event orchestrations and its rulesets into rules."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from ...model import Condition, Finding, Rule, Window
-from ..conditions import one_of
+from ..conditions import Alternative, one_of
 from ..times import DAY_MINUTES, minutes_between, windows_on
 from . import shapes
 from .escalations import low_urgency_id
-from .expressions import alternatives_in
+from .expressions import alternatives_in, alternatives_of, label_of
 from .fetching import Account
+
+_UNROUTED = "unrouted"
+"""Where a router sends the events that PagerDuty suppresses."""
+_UNKNOWN_ESCALATION = "unknown"
+"""An ID that no escalation has, so that the rule pages the people of every escalation."""
+_WHOLE_VALUE = (".*", "(.*)", "^(.*)$", ".+", "(.+)", "^(.+)$")
+"""The regular expressions with which dynamic routing looks up a field's whole value."""
 
 
 def rules_of(account: Account, findings: list[Finding]) -> tuple[Rule, ...]:
@@ -16,28 +23,129 @@ def rules_of(account: Account, findings: list[Finding]) -> tuple[Rule, ...]:
 
     As in PagerDuty, the routing key decides. Only an alert without a known key is routed by the name of its service.
     """
-    services = {each.id: each for each in account.services if each.status != "disabled"}
-    by_key: list[Rule] = []
-    by_name: list[Rule] = []
-    for service in services.values():
-        if keys := _key_scope(service.integrations):
-            by_key += _to_service(service, Rule(name=f"{service.title} (routing key)", scope=keys, escalation=None))
-        named = (one_of("service", [service.title]),)
-        by_name += _to_service(service, Rule(name=service.title, scope=named, escalation=None))
+    reader = _RuleReader(account)
+    rules: list[Rule] = []
+    for service in account.services:
+        if scope := _key_scope(each.key_hash for each in service.integrations):
+            rules += reader.to_service(service.id, _rule(f"{service.title} (routing key)", scope))
     for orchestration, router in account.routers:
-        by_key += _routed(orchestration, router, services, findings)
-    if services:
+        rules += reader.of_router(orchestration, router)
+    for ruleset, ruleset_rules in account.rulesets:
+        rules += reader.of_ruleset(ruleset, ruleset_rules)
+    for service in reader.enabled:
+        rules += reader.to_service(service.id, _rule(service.title, (one_of("service", [service.title]),)))
+    if reader.enabled:
         findings.extend(_DIFFERENCES)
-    return (*by_key, *by_name)
+    return tuple(rules)
 
 
-def _key_scope(integrations: Sequence[shapes.Integration]) -> tuple[Condition, ...]:
-    hashes = [each.key_hash for each in integrations if each.key_hash]
-    return (one_of("pagerduty:key", hashes),) if hashes else ()
+class _RuleReader:
+    def __init__(self, account: Account) -> None:
+        self._services = {each.id: each for each in account.services}
+        self._event_rules = account.event_rules
+        self.enabled = [each for each in account.services if each.status != "disabled"]
+
+    def to_service(self, service_id: str, rule: Rule) -> Iterator[Rule]:
+        """Yield copies of a rule that page as a service does. A disabled service pages nobody."""
+        service = self._services.get(service_id)
+        if service is None:
+            yield rule.updated({"escalation": None if service_id == _UNROUTED else _UNKNOWN_ESCALATION})
+        elif service.status == "disabled":
+            yield rule
+        else:
+            yield from self._to_other_policies(service, rule)
+            yield from _by_urgency(service, rule)
+
+    def of_router(self, orchestration: shapes.Orchestration, router: shapes.Path) -> list[Rule]:
+        owner = _owner(orchestration, (each.key_hash for each in orchestration.integrations))
+        rules = list(self._to_other_policies(orchestration, owner))
+        labelled = [(each.label or f"rule {number}", each) for number, each in enumerate(router.rules, 1)]
+        for label, stored in (*labelled, ("other events", router.catch_all)):
+            rules += self._routed(stored, owner.updated({"name": f"{owner.name}: {label}"}))
+        earlier = self._event_rules.get(orchestration.id)
+        if earlier is None or earlier.changes_events:
+            return _with_uncertain_mutes(rules, "no global rule changes the event")
+        return _minding_severities(rules)
+
+    def of_ruleset(self, ruleset: shapes.Ruleset, stored_rules: Sequence[shapes.RulesetRule]) -> list[Rule]:
+        enabled = [each for each in stored_rules if not each.disabled]
+        if not any(each.actions.route.value for each in enabled):  # every account has such a ruleset
+            return []
+        owner = _owner(ruleset, ruleset.routing_keys)
+        rules: list[Rule] = []
+        for number, stored in enumerate(sorted(enabled, key=lambda each: (each.catch_all, each.position)), 1):
+            label = "other events" if stored.catch_all else f"rule {number}"
+            rule = owner.updated({"name": f"{owner.name}: {label}"})
+            if any(stored.time_frame.values()):
+                rule = _limited(rule, Alternative(unknown=("its time frame",)))
+            service_id = _UNROUTED if stored.actions.suppress.is_permanent else stored.actions.route.value
+            for alternative in alternatives_of(stored.conditions):
+                rules += self.to_service(service_id, _limited(rule, alternative))
+        return _minding_severities(rules)
+
+    def _routed(self, stored: shapes.EventRule, rule: Rule) -> Iterator[Rule]:
+        if dynamic := stored.actions.dynamic_route_to:
+            for service in self.enabled:
+                yield from self.to_service(service.id, _limited(rule, _names_service(dynamic, service)))
+            return
+        alternatives = [each for condition in stored.conditions for each in alternatives_in(condition.expression)]
+        for alternative in alternatives or [Alternative()]:
+            yield from self.to_service(stored.actions.route_to, _limited(rule, alternative))
+
+    def _to_other_policies(self, owner: shapes.Reference, rule: Rule) -> Iterator[Rule]:
+        """Yield a copy of a rule for each escalation policy that the owner's event rules can assign."""
+        path = self._event_rules.get(owner.id, shapes.Path())
+        applies = Alternative(unknown=(f"an event rule of {owner.title} assigns another escalation policy",))
+        for policy in dict.fromkeys(each.actions.escalation_policy for each in (*path.rules, path.catch_all)):
+            if policy:
+                yield _limited(rule, applies).updated({"escalation": policy})
 
 
-def _to_service(service: shapes.Service, rule: Rule) -> Iterator[Rule]:
-    """Yield copies of a rule that page as a service does, during and outside its support hours."""
+def _rule(name: str, scope: tuple[Condition, ...]) -> Rule:
+    return Rule(name=name, scope=scope, escalation=None)
+
+
+def _owner(owner: shapes.Reference, key_hashes: Iterable[str]) -> Rule:
+    """Return a rule for all events that are sent to an orchestration or a ruleset."""
+    rule = _rule(owner.title, _key_scope(key_hashes))
+    return rule if rule.scope else _limited(rule, Alternative(unknown=(f"the event was sent to {owner.title}",)))
+
+
+def _key_scope(key_hashes: Iterable[str]) -> tuple[Condition, ...]:
+    known = list(filter(None, key_hashes))
+    return (one_of("pagerduty:key", known),) if known else ()
+
+
+def _limited(rule: Rule, further: Alternative) -> Rule:
+    conditions, unknown = rule.conditions + further.conditions, rule.unknown_conditions + further.unknown
+    return rule.updated({"conditions": conditions, "unknown_conditions": unknown})
+
+
+def _minding_severities(rules: list[Rule]) -> list[Rule]:
+    """Keep no mute that depends on a severity, because an alert's labels can give it another one here.
+
+    A condition on the severity `low` is harmless, because such alerts notify nobody anyway.
+    """
+    if any(each.label == "severity" and each.value != "low" for rule in rules for each in rule.conditions):
+        return _with_uncertain_mutes(rules, "the event has the same severity here as in PagerDuty")
+    return rules
+
+
+def _with_uncertain_mutes(rules: list[Rule], assumption: str) -> list[Rule]:
+    return [rule if rule.escalation else _limited(rule, Alternative(unknown=(assumption,))) for rule in rules]
+
+
+def _names_service(dynamic: shapes.DynamicRoute, service: shapes.Service) -> Alternative:
+    """Return the condition under which dynamic routing chooses a service."""
+    label = label_of(dynamic.source.removeprefix("event."))
+    if label and dynamic.regex in _WHOLE_VALUE:
+        return Alternative((one_of(label, [service.id if dynamic.lookup_by == "service_id" else service.title]),))
+    has_field = (one_of(label, [""], negated=True),) if label else ()
+    return Alternative(has_field, (f"{dynamic.regex} finds a service in {dynamic.source}",))
+
+
+def _by_urgency(service: shapes.Service, rule: Rule) -> Iterator[Rule]:
+    """Yield copies of a rule with the service's escalations during and outside its support hours."""
 
     def escalation(urgency: shapes.Urgency) -> str:
         policy = service.escalation_policy.id
@@ -59,44 +167,12 @@ def _windows(hours: shapes.SupportHours) -> tuple[Window, ...]:
     return windows_on(days, start, minutes_between(start, end, DAY_MINUTES), hours.time_zone)
 
 
-def _routed(
-    orchestration: shapes.Orchestration,
-    router: shapes.Path,
-    services: Mapping[str, shapes.Service],
-    findings: list[Finding],
-) -> Iterator[Rule]:
-    scope = _key_scope(orchestration.integrations)
-    unknown_scope = () if scope else (f"the event was sent to the orchestration {orchestration.title}",)
-    labelled = [(each.label or f"rule {number}", each) for number, each in enumerate(router.rules, 1)]
-    for label, stored in (*labelled, ("other events", router.catch_all)):
-        name = f"{orchestration.title}: {label}"
-        service = services.get(stored.actions.route_to)
-        if service is None:
-            findings.append(
-                Finding(
-                    kind="rule",
-                    subject=name,
-                    problem="This rule does not route events to one fixed, enabled service, and was left out. "
-                    "Its alerts take the route of the service that they name, or else the default route.",
-                    advice="Add a route for these alerts, or a mute if they should page nobody.",
-                )
-            )
-            continue
-        alternatives = [each for condition in stored.conditions for each in alternatives_in(condition.expression)]
-        for conditions, unknown in alternatives or [((), ())]:
-            unknown_conditions = (*unknown_scope, *unknown)
-            rule = Rule(
-                name=name, scope=scope, conditions=conditions, unknown_conditions=unknown_conditions, escalation=None
-            )
-            yield from _to_service(service, rule)
-
-
 _DIFFERENCES = (
     Finding(
         kind="account",
         subject="Services of alerts",
         problem="A service's routes apply to events that use one of its current routing keys, and to alerts whose "
-        "service has the same name. Other alerts take the default route.",
+        "service has the same name. Other alerts take the last route.",
         advice="Keep the routing key when you point a sender at Incident Commander. A sender that does not use the "
         "Events API v2 must send the service's name in a service label.",
     ),

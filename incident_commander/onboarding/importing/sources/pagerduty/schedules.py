@@ -2,16 +2,17 @@
 
 from datetime import datetime, timedelta
 
-from ...model import Override, Rotation, Schedule, Shift, Window
+from ...model import Finding, Override, Rotation, Schedule, Shift, Window
 from ..source import COMPARED_PERIOD
-from ..times import EVERY_DAY, handover_zone, windows_on, within
+from ..times import EVERY_DAY, windows_on, within
 from . import shapes
 from .fetching import OVERRIDES_PERIOD, Account
+from .shift_based import shift_based_schedule
 
 
-def schedules_of(account: Account, now: datetime) -> tuple[Schedule, ...]:
+def schedules_of(account: Account, now: datetime, findings: list[Finding]) -> tuple[Schedule, ...]:
     """Return the schedules, without the layers and overrides that have ended."""
-    return tuple(
+    layered = (
         Schedule(
             id=each.id,
             name=each.title,
@@ -22,6 +23,8 @@ def schedules_of(account: Account, now: datetime) -> tuple[Schedule, ...]:
         )
         for each in account.schedules
     )
+    shift_based = (shift_based_schedule(each, overrides, now, findings) for each, overrides in account.shift_based)
+    return (*layered, *shift_based)
 
 
 def _rotations(schedule: shapes.Schedule, now: datetime) -> tuple[Rotation, ...]:
@@ -30,17 +33,15 @@ def _rotations(schedule: shapes.Schedule, now: datetime) -> tuple[Rotation, ...]
 
 
 def _rotation(layer: shapes.Layer, level: int, zone: str) -> Rotation:
-    length = timedelta(seconds=layer.rotation_turn_length_seconds)
-    handovers = [] if layer.restrictions else [each.start for each in layer.rendered_schedule_entries]
     return Rotation(
         name=layer.name or f"Layer {level + 1}",
         level=level,
         turns=tuple((each.user.id,) for each in layer.users),
-        turn_length=length,
+        turn_length=timedelta(seconds=layer.rotation_turn_length_seconds),
         first_turn_at=layer.rotation_virtual_start,
         starts_at=layer.start,
         ends_at=layer.end,
-        time_zone=handover_zone(layer.rotation_virtual_start, length, zone, handovers),
+        time_zone=zone,
         windows=tuple(window for each in layer.restrictions for window in _windows(each, zone)),
     )
 

@@ -11,6 +11,7 @@ from ..reading import Shape, ZoneName
 
 _MAX_SECONDS = 10**9
 _MAX_MINUTES = 10**7
+_MAX_SHIFTS_IN_TURN = 10**4
 _LISTS = (
     "users",
     "teams",
@@ -20,6 +21,7 @@ _LISTS = (
     "services",
     "orchestrations",
     "rulesets",
+    "rules",
     "maintenance_windows",
 )
 
@@ -111,7 +113,7 @@ class Rendered(Shape):
     rendered_schedule_entries: list[Entry] = []
 
 
-class Layer(Rendered):
+class Layer(Shape):
     """A layer, which takes effect at `start` and counts its turns from `rotation_virtual_start`."""
 
     name: str = ""
@@ -135,6 +137,106 @@ class ScheduleAnswer(Shape):
     """The response for one schedule."""
 
     schedule: Schedule
+
+
+class Member(Shape):
+    """A user in a shift-based schedule, or a place that is left empty."""
+
+    user_id: str = ""
+
+    @property
+    def people(self) -> tuple[str, ...]:
+        """The user's ID, if there is one."""
+        return (self.user_id,) if self.user_id else ()
+
+
+class Staffing(Shape):
+    """The members of an event, who either take turns or are on call together."""
+
+    type: str = ""
+    shifts_per_member: int = Field(default=1, ge=1, le=_MAX_SHIFTS_IN_TURN)
+    members: list[Member] = []
+
+    @property
+    def everybody(self) -> tuple[str, ...]:
+        """The IDs of all users."""
+        return tuple(dict.fromkeys(person for each in self.members for person in each.people))
+
+    @property
+    def turns(self) -> tuple[tuple[str, ...], ...]:
+        """The IDs of the users in each turn."""
+        if self.type == "rotating_member_assignment_strategy":
+            return tuple(each.people for each in self.members)
+        return (self.everybody,)
+
+
+class ZonedTime(Shape):
+    """A time, and the zone in which it recurs."""
+
+    date_time: AwareDatetime
+    time_zone: ZoneName
+
+
+class Event(Reference):
+    """A shift from `start_time` to `end_time` that recurs by the rules of RFC 5545."""
+
+    start_time: ZonedTime
+    end_time: ZonedTime
+    effective_since: AwareDatetime
+    effective_until: AwareDatetime | None = None
+    recurrence: list[str] = []
+    assignment_strategy: Staffing = Staffing()
+
+
+class ShiftRotation(Reference):
+    """Events that do not overlap."""
+
+    events: list[Event] = []
+
+
+class AssignmentSource(Shape):
+    """Whether a computed shift comes from a rotation or a custom shift, or from an override of one."""
+
+    type: str = ""
+
+
+class Assignment(Shape):
+    """A computed shift of a shift-based schedule."""
+
+    start_time: AwareDatetime
+    end_time: AwareDatetime
+    member: Member = Member()
+    source: AssignmentSource = AssignmentSource()
+
+
+class Computed(Shape):
+    """The shifts of a shift-based schedule in the requested period."""
+
+    computed_shift_assignments: list[Assignment] = []
+
+
+class ShiftSchedule(Reference):
+    """A shift-based schedule."""
+
+    time_zone: ZoneName
+    rotations: list[ShiftRotation] = []
+    final_schedule: Computed | None = None
+
+
+class ShiftScheduleAnswer(Shape):
+    """The response for one shift-based schedule."""
+
+    schedule: ShiftSchedule
+
+
+class ShiftOverride(Reference):
+    """An override in a shift-based schedule. It has no rotation if it belongs to a custom shift."""
+
+    rotation_id: str = ""
+    start_time: AwareDatetime
+    end_time: AwareDatetime
+    overridden_member: Member = Member()
+    overriding_member: Member = Member()
 
 
 class Strategy(Shape):
@@ -226,10 +328,33 @@ class Expression(Shape):
     expression: str
 
 
-class Actions(Shape):
-    """Where a router sends an event. `route_to` is the ID of a service, or `unrouted`."""
+class DynamicRoute(Shape):
+    """Finds the name or the ID of a service in a field of the event."""
+
+    source: str
+    regex: str = ""
+    lookup_by: str = ""
+
+
+class Changes(Shape):
+    """The actions of an orchestration or a ruleset that change an event."""
+
+    severity: JsonValue = None
+    event_action: JsonValue = None
+    extractions: list[JsonValue] = []
+
+    @property
+    def changes_event(self) -> bool:
+        """Whether there is any such action."""
+        return bool(self.severity or self.event_action or self.extractions)
+
+
+class Actions(Changes):
+    """What an orchestration's rule does. In a router, `route_to` is the ID of a service, or `unrouted`."""
 
     route_to: str = ""
+    dynamic_route_to: DynamicRoute | None = None
+    escalation_policy: str = ""
 
 
 class EventRule(Shape):
@@ -258,11 +383,84 @@ class Path(Shape):
         """The enabled rules, without the catch-all rule."""
         return [rule for each in self.sets for rule in each.rules if not rule.disabled]
 
+    @property
+    def changes_events(self) -> bool:
+        """Whether any rule changes an event, so that later rules see other fields than those that were sent."""
+        return any(each.actions.changes_event for each in (*self.rules, self.catch_all))
+
 
 class PathAnswer(Shape):
     """The response for one path of an orchestration."""
 
     orchestration_path: Path
+
+
+class Ruleset(Reference):
+    """A ruleset, which is the predecessor of an orchestration."""
+
+    routing_keys: list[KeyHash] = []
+
+
+class Operands(Shape):
+    """The path of a field, and the value that it is compared with."""
+
+    path: str = ""
+    value: str = Field(default="", coerce_numbers_to_str=True)
+
+
+class Subcondition(Shape):
+    """A comparison in a ruleset."""
+
+    operator: str
+    parameters: Operands = Operands()
+
+    @property
+    def text(self) -> str:
+        """The comparison as the report shows it."""
+        return f"{self.parameters.path} {self.operator} {self.parameters.value}".strip()
+
+
+class Subconditions(Shape):
+    """Comparisons that are joined by `and` or by `or`."""
+
+    operator: str = "and"
+    subconditions: list[Subcondition] = []
+
+
+class Destination(Shape):
+    """The ID of the service to which a ruleset sends an event."""
+
+    value: str = ""
+
+
+class Suppression(Shape):
+    """Whether a ruleset suppresses events. With a threshold, it does so only until that many have arrived."""
+
+    value: bool = False
+    threshold_value: int = 0
+
+    @property
+    def is_permanent(self) -> bool:
+        """Whether no number of events pages anybody."""
+        return self.value and not self.threshold_value
+
+
+class RulesetActions(Changes):
+    """What a ruleset's rule does."""
+
+    route: Destination = Destination()
+    suppress: Suppression = Suppression()
+
+
+class RulesetRule(Reference):
+    """A rule of a ruleset. The first one that matches applies."""
+
+    position: int = 0
+    disabled: bool = False
+    catch_all: bool = False
+    conditions: Subconditions = Subconditions()
+    time_frame: dict[str, JsonValue] = {}
+    actions: RulesetActions = RulesetActions()
 
 
 class MaintenanceWindow(Reference):

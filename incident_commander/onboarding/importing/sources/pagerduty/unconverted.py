@@ -8,15 +8,8 @@ from .fetching import OVERRIDES_PERIOD, Account
 
 
 def unconverted(account: Account) -> Iterator[Finding]:
-    """Yield findings for shift-based schedules, event rules, maintenance windows and the settings of services."""
-    for schedule in account.shift_based_schedules:
-        yield Finding(
-            kind="schedule",
-            subject=schedule.title,
-            problem="This is a shift-based schedule, which cannot be imported. The steps that page it reach nobody.",
-            advice="Create the schedule yourself, and add it to the routes that need it.",
-        )
-    if account.schedules:
+    """Yield findings for event rules, maintenance windows and the settings of services."""
+    if account.schedules or account.shift_based:
         yield Finding(
             kind="account",
             subject="Overrides",
@@ -24,11 +17,11 @@ def unconverted(account: Account) -> Iterator[Finding]:
             advice="If you have any, add them yourself.",
             affects_paging=False,
         )
-    for owner in sorted(account.event_rule_owners):
+    for owner in _owners_of_changing_rules(account):
         yield Finding(
             kind="rule",
             subject=owner,
-            problem="Its event rules were not imported, so they no longer change, suppress or redirect events.",
+            problem="The event rules that change or suppress its events were not imported.",
             advice="Make the changes in the sender, or add routes and mutes with the same conditions.",
         )
     for window in account.maintenance:
@@ -44,11 +37,21 @@ def unconverted(account: Account) -> Iterator[Finding]:
             yield Finding(kind="rule", subject=service.title, problem=problem, advice=advice)
 
 
+def _owners_of_changing_rules(account: Account) -> Iterator[str]:
+    for owner in (*(orchestration for orchestration, _ in account.routers), *account.services):
+        path = account.event_rules.get(owner.id, shapes.Path())
+        if path.rules or path.changes_events:
+            yield owner.title
+    for ruleset, rules in account.rulesets:
+        if any(each.actions.changes_event for each in rules if not each.disabled):
+            yield ruleset.title
+
+
 def _differences(service: shapes.Service) -> Iterator[tuple[str, str]]:
     if service.status == "disabled":
         yield (
-            "This service is disabled in PagerDuty, and was left out. Its alerts take the default route.",
-            "Stop its senders, or add a mute for it.",
+            "This service is disabled in PagerDuty, so events with its routing keys notify nobody here either.",
+            "If you still need it, enable it in PagerDuty and import again.",
         )
         return
     rule = service.incident_urgency_rule

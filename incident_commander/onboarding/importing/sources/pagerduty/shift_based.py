@@ -1,0 +1,143 @@
+"""Converts PagerDuty's shift-based (v3) schedules. All of their rotations are on call together."""
+
+import re
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from ...model import Finding, Override, Rotation, Schedule, Shift
+from ..source import COMPARED_PERIOD
+from ..times import EVERY_DAY, WEEKDAYS, windows_on, within
+from . import shapes
+
+_MINUTE, _DAY, _WEEK = timedelta(minutes=1), timedelta(days=1), timedelta(weeks=1)
+_UNITS = {"DAILY": _DAY, "WEEKLY": _WEEK}
+_WEEKDAY = f"(?:{'|'.join(WEEKDAYS)})"
+_RULE_PART = re.compile(rf"FREQ=(?:DAILY|WEEKLY)|INTERVAL=[1-9][0-9]?|WKST={_WEEKDAY}|BYDAY={_WEEKDAY}(?:,{_WEEKDAY})*")
+"""The parts of a recurrence rule that a rotation can express."""
+
+
+def shift_based_schedule(
+    stored: shapes.ShiftSchedule, overrides: Sequence[shapes.ShiftOverride], now: datetime, findings: list[Finding]
+) -> Schedule:
+    """Convert a schedule, and add a finding for each event whose recurrence a rotation cannot express."""
+
+    def note(problem: str, advice: str) -> None:
+        findings.append(Finding(kind="schedule", subject=stored.title, problem=problem, advice=advice))
+
+    rotations: list[Rotation] = []
+    names: dict[str, list[str]] = {}
+    for owner, event in _current_events(stored, now):
+        name = f"{event.title} ({len(rotations) + 1})"  # overrides refer to it, so it must be unique
+        if (rotation := _rotation(event, name)) is None:
+            rotation = _everybody(event, name)
+            note(
+                f"The event {event.title} repeats in a way that a layer cannot, so its people are always on call.",
+                "Edit its layer on the On call page.",
+            )
+        rotations.append(rotation)
+        names.setdefault(owner, []).append(name)
+    assignments = stored.final_schedule.computed_shift_assignments if stored.final_schedule else []
+    staffed = [each for each in assignments if each.member.user_id]
+    if custom := [_single(each) for each in staffed if each.source.type.startswith("custom_shift")]:
+        note(f"Only the custom shifts of the next {COMPARED_PERIOD.days} days were imported.", "Add any later ones.")
+    shifts = (Shift(person=each.member.user_id, starts_at=each.start_time, ends_at=each.end_time) for each in staffed)
+    return Schedule(
+        id=stored.id,
+        name=stored.title,
+        time_zone=stored.time_zone,
+        rotations=(*rotations, *custom),
+        overrides=tuple(_override(each, names[each.rotation_id]) for each in overrides if each.rotation_id in names),
+        final_shifts=within(shifts, now, now + COMPARED_PERIOD) if stored.final_schedule else None,
+    )
+
+
+def _current_events(stored: shapes.ShiftSchedule, now: datetime) -> Iterator[tuple[str, shapes.Event]]:
+    """Yield each event that has people and has not ended, with the ID of its rotation."""
+    for rotation in stored.rotations:
+        for event in rotation.events:
+            if event.assignment_strategy.everybody and (event.effective_until is None or event.effective_until > now):
+                yield rotation.id, event
+
+
+def _rotation(event: shapes.Event, name: str) -> Rotation | None:
+    """Return the rotation that has exactly the event's shifts, or None if there is none."""
+    parts = ";".join(event.recurrence).removeprefix("RRULE:").split(";")
+    rule = dict(each.split("=") for each in parts if _RULE_PART.fullmatch(each))
+    if len(rule) < len(parts) or "FREQ" not in rule:
+        return None
+    zone = ZoneInfo(event.start_time.time_zone)
+    start = event.start_time.date_time.astimezone(zone)
+    duration = event.end_time.date_time.astimezone(zone) - start  # as the local clock shows it
+    unit = _UNITS[rule["FREQ"]]
+    period = unit * int(rule.get("INTERVAL", 1))
+    days = list(EVERY_DAY) if unit == _DAY else [start.weekday()]
+    if "BYDAY" in rule:
+        days = sorted(set(map(WEEKDAYS.index, rule["BYDAY"].split(","))))
+    shifts_in_turn = event.assignment_strategy.shifts_per_member
+    skips_days = False
+    windows = windows_on(days, start.hour * 60 + start.minute, duration // _MINUTE, zone.key)
+    if duration == period and "BYDAY" not in rule:
+        turn_length, windows = shifts_in_turn * period, ()
+    elif period != unit or not timedelta() < duration <= (_DAY if len(days) > 1 else _WEEK):
+        return None
+    elif shifts_in_turn % len(days):
+        turn_length, skips_days = shifts_in_turn * _DAY, True
+    else:
+        turn_length = shifts_in_turn // len(days) * _WEEK
+    rotation = _everybody(event, name).updated(
+        {
+            "turns": event.assignment_strategy.turns,
+            "turn_length": turn_length,
+            "first_turn_at": _first_shift(start, days, start),
+            "windows": windows,
+            "skips_uncovered_days": skips_days,
+        }
+    )
+    # The API does not say whether turns are counted from the first shift, or from the first one that is in effect.
+    since = event.effective_since
+    anchors = {_first_shift(start, days, each) for each in (since - duration + _MINUTE, since)}
+    others = (rotation.updated({"first_turn_at": each}) for each in sorted(anchors - {rotation.first_turn_at}))
+    return rotation.updated({"alternatives": tuple(others)})
+
+
+def _first_shift(start: datetime, days: Sequence[int], earliest: datetime) -> datetime:
+    """Return the first time from `earliest` on that is on one of the days, at the local time of `start`."""
+    shift = start + max(0, (earliest - start).days - 1) * _DAY
+    while shift < earliest or shift.weekday() not in days:
+        shift += _DAY
+    return shift
+
+
+def _everybody(event: shapes.Event, name: str) -> Rotation:
+    """Return a rotation in which all of an event's people are on call for as long as it is in effect."""
+    return Rotation(
+        name=name,
+        turns=(event.assignment_strategy.everybody,),
+        turn_length=_WEEK,
+        first_turn_at=event.start_time.date_time,
+        starts_at=max(event.effective_since, event.start_time.date_time),
+        ends_at=event.effective_until,
+        time_zone=event.start_time.time_zone,
+    )
+
+
+def _single(shift: shapes.Assignment) -> Rotation:
+    return Rotation(
+        name="Custom shift",
+        turns=(shift.member.people,),
+        turn_length=_WEEK,
+        first_turn_at=shift.start_time,
+        ends_at=shift.end_time,
+        time_zone="UTC",
+    )
+
+
+def _override(stored: shapes.ShiftOverride, rotations: Sequence[str]) -> Override:
+    return Override(
+        people=stored.overriding_member.people,
+        replaces=stored.overridden_member.user_id or None,
+        rotations=tuple(rotations),
+        starts_at=stored.start_time,
+        ends_at=stored.end_time,
+    )
