@@ -19,7 +19,8 @@ from incident_commander.paging.routes.routing import RouteCriteria
 from incident_commander.views.on_call.imports import last_import_view, report_view
 from tests.paging.on_call.rotations import page_with, routes
 
-from .mock_api import KEY, serving
+from .grafana_oncall_api import GrafanaOnCall
+from .mock_api import KEY, MockApi, serving
 from .mock_opsgenie import opsgenie
 
 SCHEDULE = "Payments schedule"
@@ -207,3 +208,29 @@ async def test_people_are_linked_to_accounts_only_on_request(move):
     proposal = await move.preview(invite=True)
     assert (len(proposal.invited), proposal.routes["people"]["Person 0"]["account"]) == (4, "Person 0")
     assert "No account was created" not in proposal.report.text()
+
+
+async def test_a_calendar_is_fetched_only_after_saving_and_its_address_is_not_reported(move):
+    with serving(MockApi("")) as calendar:
+        schedule = model.Schedule(id="s2", name="Support", time_zone="UTC", ical=f"{calendar.address}/s3cret.ics")
+        move.organisation = move.organisation.updated({"schedules": (*move.organisation.schedules, schedule)})
+        report = (await move.preview()).report
+        assert (calendar.requests, "s3cret" in report.text(), report.proof.is_complete) == ([], False, False)
+        assert report.proof.not_compared[0].startswith("Support was not compared.")
+        await move.save()
+        assert calendar.requests
+        assert (await move.preview()).report.changes == ()
+
+
+async def test_a_heartbeat_from_grafana_oncall_is_pinged_at_the_reported_path(move):
+    integrations = [{"id": name, "name": name, "type": "webhook", "heartbeat": {}} for name in ("EU / shop", "US")]
+    api = GrafanaOnCall(
+        users=[{"id": "A", "username": "ana", "email": "ana@example.com", "role": "editor"}], integrations=integrations
+    )
+    move.organisation = await api.read(utc_now())
+    path = "/v2/heartbeats/EU%20%2F%20shop/ping"
+    assert path in (await move.save()).text()
+    (await move.job.get(path)).raise_for_status()
+    async with move.database.read() as unit:
+        (heartbeat,) = (await heartbeats_by_name(unit))["EU / shop"]
+    assert heartbeat.alert.labels["integration"] == "EU / shop"
