@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from incident_commander.domain.alert import DECLARED_SOURCE
 from incident_commander.domain.record import IncidentRecord
 from incident_commander.paging.decisions.upcoming import upcoming_page
 from incident_commander.paging.trial_mode.switch import BadEnd, TrialModeSwitch
@@ -272,3 +273,23 @@ async def test_a_visitor_who_must_sign_in_learns_only_that_paging_is_off_and_unt
         shown = (await pages.bar(within=())).trial_mode
         assert shown.headline.startswith("Trial mode is on: paging is off until")
         assert (shown.by, (await pages.bar()).trial_mode.by) == ("", "Ada")
+
+
+async def test_a_team_that_acknowledged_its_part_in_the_trial_is_not_paged_when_it_ends(tmp_path):
+    async with in_trial(tmp_path) as shop:
+        await shop.fire("Errors")
+        await shop.fire("Locks", service="db")
+        await shop.merge("Errors", "Locks")
+        await shop.acknowledge_for_team("Locks", "dba")
+        before = len(shop.attempts)
+        await shop.wait(10 * DAY)
+        assert {each.to for each in shop.attempts[before:] if each.message.urgent} == {"ana", "chat"}
+
+
+async def test_real_alerts_that_were_acknowledged_with_a_declared_incident_page_nobody_when_the_trial_ends(tmp_path):
+    async with in_trial(tmp_path) as shop:
+        await shop.fire("Declared", "high", source=DECLARED_SOURCE)
+        await shop.fire("Locks", service="db")
+        await shop.merge("Declared", "Locks")
+        await shop.acknowledge("Declared")
+        assert await shop.wait(10 * DAY) == []

@@ -32,6 +32,7 @@ class AnsweredIncident:
 
     Attributes:
         paged: The incident as the page knew it.
+        in_trial_mode: Whether real alerts are held back, so that they do not make a page out of date.
     """
 
     paged: PagedIncident
@@ -42,6 +43,7 @@ class AnsweredIncident:
     routing: Routing
     silences: Sequence[Silence]
     now: datetime
+    in_trial_mode: bool
 
     def to_acknowledge(self) -> tuple[Share, bool]:
         """Return the part that the person acknowledges, and whether other alerts stay unacknowledged.
@@ -91,18 +93,20 @@ class AnsweredIncident:
         routes = {key.removeprefix(FALLBACK) for key in self._open_escalations(plan)}
         # An escalation that has paged the person only since then needs an answer of its own.
         earlier = {key: each for key, each in plan.paged.escalations.items() if each.started_at <= self.paged.at}
-        as_paged = replace(plan, paged=IncidentEscalations(escalations=earlier))
+        # The alerts that trial mode holds back still belong to their own teams.
+        as_paged = replace(self._plan(self.known, with_held=True), paged=IncidentEscalations(escalations=earlier))
         share = share_in(as_paged, Responder.recognised(self.routing, self.person))
         silences = tuple(each for each in self.silences if each.applies_to(self.incident))
-        trial = Acknowledgement(self.person, self.paged.seen, self.now, silences, share.scope)
-        self.history.responsibility.acknowledge(trial)
+        tentative = Acknowledgement(self.person, self.paged.seen, self.now, silences, share.scope)
+        self.history.responsibility.acknowledge(tentative)
         after = self._plan(self.known)
         if _unseen(after, routes) >= _unseen(plan, routes):
             raise NotApplied(_CHANGED)
         return share, after.is_unanswered
 
-    def _plan(self, known: NotifiedState | None) -> PagingPlan:
-        return page(self.incident, self.history, known, self.routing, self.silences, self.now)
+    def _plan(self, known: NotifiedState | None, *, with_held: bool = False) -> PagingPlan:
+        inputs = self.incident, self.history, known, self.routing, self.silences, self.now
+        return page(*inputs, in_trial_mode=self.in_trial_mode and not with_held)
 
     def _open_escalations(self, plan: PagingPlan) -> list[str]:
         """Return the keys of the page's escalations that still wait for an answer. Raises NotApplied if none does."""
@@ -136,4 +140,4 @@ class AnsweredIncident:
 
 
 def _unseen(plan: PagingPlan, routes: set[str]) -> set[Episode]:
-    return {each for key in routes for each in plan.routes[key].unseen}
+    return {each for key in routes & plan.routes.keys() for each in plan.routes[key].unseen}

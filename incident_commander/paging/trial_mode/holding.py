@@ -2,6 +2,7 @@
 
 from datetime import datetime
 
+from ...domain.alert import SEVERITIES
 from ...domain.notification import IncidentEscalations, Notification, NotifiedState
 from ...store import Unit
 from ..decisions.addressing import Envelope, recent_record, written
@@ -24,9 +25,12 @@ async def add_rehearsal(
     found.paging.holder = rehearsal.plan.holder  # an acknowledgement ends for the same reasons as always
     deadlines = (found.look_again_at, rehearsal.plan.look_again_at)
     found.look_again_at = min((at for at in deadlines if at), default=None)
-    if found.paging.is_quiet and (found.incident.ended_at or rehearsal.plan.holder):
+    has_holder = any(not each.unseen for each in rehearsal.plan.routes.values()) or bool(rehearsal.plan.holder)
+    if found.paging.is_quiet and (found.incident.ended_at or has_holder):
         found.notifications += await _resolutions(unit, found, history, routing, ops, now)
         found.known = _settled(found, rehearsal, history)
+    elif has_holder and found.known is not None:
+        found.known = _aware_of_held_alerts(found.known, found, rehearsal, history)
     if found.known is not None and found.paging.is_quiet:
         found.known = found.known.updated({"plan": None})  # so that the approval is requested when paging resumes
     found.notifications = [each.updated({"despite_trial_mode": True}) for each in found.notifications]
@@ -42,6 +46,15 @@ def _settled(found: Dispatch, rehearsal: Rehearsal, history: History) -> Notifie
     of_responders = found.paging.paged.escalations if found.incident.ended_at is None else {}
     paged = IncidentEscalations(sequence=history.sequence, escalations=of_responders)
     return (known or current).updated({**facts, "paged": paged})
+
+
+def _aware_of_held_alerts(
+    known: NotifiedState, found: Dispatch, rehearsal: Rehearsal, history: History
+) -> NotifiedState:
+    """Return a state in which the acknowledged real alerts of an incident that pages despite trial mode are no news."""
+    severity = current_state(known, found.incident, history, rehearsal.plan.active).severity
+    paged = known.paged and known.paged.updated({"sequence": history.sequence})
+    return known.updated({"paged": paged, "severity": min(severity, known.severity, key=SEVERITIES.index)})
 
 
 async def _resolutions(

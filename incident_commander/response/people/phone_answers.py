@@ -15,6 +15,7 @@ from ...paging.replies.sent_pages import CODE_DIGITS, Answer, PagedIncident, Sen
 from ...paging.service import Notifications
 from ...store import Database, Unit, UnknownIncident
 from ...store.manual_changes import NotPossible, append
+from ...store.trial_mode import active_trial_mode
 from ..assignment import take_in
 
 _KEYS: dict[str, Answer] = {ACKNOWLEDGE_KEY: "acknowledge", ESCALATE_KEY: "escalate"}
@@ -120,7 +121,10 @@ class PhoneAnswers:
         now, how = self._database.now(), "a key press during a call" if page.is_call else "a reply to a text message"
         try:
             incident, history, known, silences, _ = await paging_inputs(unit, self._routing, paged.id, now)
-            answered = AnsweredIncident(paged, page.person, incident, history, known, self._routing, silences, now)
+            in_trial_mode = await active_trial_mode(unit, now) is not None
+            answered = AnsweredIncident(
+                paged, page.person, incident, history, known, self._routing, silences, now, in_trial_mode
+            )
             apply = self._acknowledge if answer == "acknowledge" else self._escalate
             return _Result(True, await apply(unit, answered, f"{answer}d with {how}"))
         except NotApplied as refusal:
