@@ -28,12 +28,23 @@ def alertmanager(at, **labels):
     """A Prometheus Alertmanager notification with one firing alert."""
     annotations = {"summary": f"{labels['alertname']} is firing"}
     alert = {
-        "status": "firing", "labels": labels, "annotations": annotations, "startsAt": at.isoformat(),
-        "endsAt": "0001-01-01T00:00:00Z", "generatorURL": "https://prometheus.example.com/graph",
+        "status": "firing",
+        "labels": labels,
+        "annotations": annotations,
+        "startsAt": at.isoformat(),
+        "endsAt": "0001-01-01T00:00:00Z",
+        "generatorURL": "https://prometheus.example.com/graph",
         "fingerprint": labels["alertname"].encode().hex()[:16],
-    }  # fmt: skip
+    }
     return {
-        "version": "4", "status": "firing", "receiver": "oncall", "truncatedAlerts": 0, "alerts": [alert],
-        "groupKey": f'{{}}:{{alertname="{labels["alertname"]}"}}', "groupLabels": {"alertname": labels["alertname"]},
-        "commonLabels": labels, "commonAnnotations": annotations, "externalURL": "https://alertmanager.example.com",
-    }  # fmt: skip
+        "version": "4",
+        "status": "firing",
+        "receiver": "oncall",
+        "truncatedAlerts": 0,
+        "alerts": [alert],
+        "groupKey": f'{{}}:{{alertname="{labels["alertname"]}"}}',
+        "groupLabels": {"alertname": labels["alertname"]},
+        "commonLabels": labels,
+        "commonAnnotations": annotations,
+        "externalURL": "https://alertmanager.example.com",
+    }

@@ -10,11 +10,49 @@ DELETED_USER = "<deleted user>"
 """Stands in `expected_shifts` where a final schedule names somebody who no longer exists."""
 
 ZONES = {
-    "NY": "America/New_York", "CHI": "America/Chicago", "LA": "America/Los_Angeles", "LON": "Europe/London",
-    "BER": "Europe/Berlin", "IND": "Asia/Kolkata", "SYD": "Australia/Sydney", "AKL": "Pacific/Auckland",
-}  # fmt: skip
-GIVEN = "Ada Bruno Céline Dev Edith Farid Greta Hiro Ines Jonas Kaveh Lúcia Milo Nadia Otto Pia Rafi".split()
-FAMILY = "Abbott Bergström Costa Dlamini Eze Fontaine Gill Horvat Ito Jansen Kaya Lund Mora".split()
+    "NY": "America/New_York",
+    "CHI": "America/Chicago",
+    "LA": "America/Los_Angeles",
+    "LON": "Europe/London",
+    "BER": "Europe/Berlin",
+    "IND": "Asia/Kolkata",
+    "SYD": "Australia/Sydney",
+    "AKL": "Pacific/Auckland",
+}
+GIVEN = [
+    "Ada",
+    "Bruno",
+    "Céline",
+    "Dev",
+    "Edith",
+    "Farid",
+    "Greta",
+    "Hiro",
+    "Ines",
+    "Jonas",
+    "Kaveh",
+    "Lúcia",
+    "Milo",
+    "Nadia",
+    "Otto",
+    "Pia",
+    "Rafi",
+]
+FAMILY = [
+    "Abbott",
+    "Bergström",
+    "Costa",
+    "Dlamini",
+    "Eze",
+    "Fontaine",
+    "Gill",
+    "Horvat",
+    "Ito",
+    "Jansen",
+    "Kaya",
+    "Lund",
+    "Mora",
+]
 
 
 @dataclass(frozen=True)

@@ -6,7 +6,7 @@ repeats the last one, final shifts come unpaged, and swaps that have begun are l
 """
 
 import math
-from datetime import datetime
+from datetime import UTC, datetime
 
 from ..people import guid
 from ..server import Reply, Routes, omit
@@ -19,11 +19,18 @@ from .staff import Staff, key
 get = Routes()
 PAGE_SIZES = {"users": 100, "routes": 25, "organizations": 25}
 FILTERS = {
-    "users": ["username", "email"], "teams": ["name"], "schedules": ["name"], "on_call_shifts": ["name", "schedule_id"],
-    "escalation_chains": ["name"], "escalation_policies": ["escalation_chain_id"], "integrations": ["name"],
-    "routes": ["integration_id", "routing_regex"], "personal_notification_rules": ["user_id", "important"],
-    "shift_swaps": ["schedule_id", "beneficiary", "benefactor"], "webhooks": ["name"],
-}  # fmt: skip
+    "users": ["username", "email"],
+    "teams": ["name"],
+    "schedules": ["name"],
+    "on_call_shifts": ["name", "schedule_id"],
+    "escalation_chains": ["name"],
+    "escalation_policies": ["escalation_chain_id"],
+    "integrations": ["name"],
+    "routes": ["integration_id", "routing_regex"],
+    "personal_notification_rules": ["user_id", "important"],
+    "shift_swaps": ["schedule_id", "beneficiary", "benefactor"],
+    "webhooks": ["name"],
+}
 
 
 def matches(record, name, wanted):
@@ -43,15 +50,25 @@ class Api:
         self.expected_pages = expected_pages(now)
         group = {"id": key("G", "noc"), "type": "slack_based", "slack": {"id": "S0NOC", "name": "NOC", "handle": "noc"}}
         self.collections = {
-            "users": staff.users, "teams": staff.teams, "personal_notification_rules": staff.rules,
-            "schedules": self.schedules.all, "on_call_shifts": self.schedules.shifts,
+            "users": staff.users,
+            "teams": staff.teams,
+            "personal_notification_rules": staff.rules,
+            "schedules": self.schedules.all,
+            "on_call_shifts": self.schedules.shifts,
             "shift_swaps": sorted(self.schedules.swaps, key=lambda swap: swap["swap_start"]),
-            "escalation_chains": alerting.chains, "escalation_policies": alerting.policies,
-            "integrations": alerting.integrations, "routes": alerting.routes, "webhooks": alerting.webhooks,
-            "actions": alerting.webhooks, "user_groups": [group], "organizations": [{"id": key("O", "Kestrel")}],
+            "escalation_chains": alerting.chains,
+            "escalation_policies": alerting.policies,
+            "integrations": alerting.integrations,
+            "routes": alerting.routes,
+            "webhooks": alerting.webhooks,
+            "actions": alerting.webhooks,
+            "user_groups": [group],
+            "organizations": [{"id": key("O", "Kestrel")}],
             "slack_channels": [{"name": "alerts", "slack_id": "C0ALERTS"}],
-            "alert_groups": [], "alerts": [], "resolution_notes": [],
-        }  # fmt: skip
+            "alert_groups": [],
+            "alerts": [],
+            "resolution_notes": [],
+        }
 
     def final(self, schedule, start, end):
         if schedule["type"] == "ical":
@@ -152,10 +169,15 @@ class Api:
         if end - start > 365 * DAY:
             raise Reply(400, {"non_field_errors": ["The dates must be less than one year (365 days) apart"]})
         results = [
-            {"user_pk": s.who, "user_email": self.users[s.who]["email"], "user_username": self.users[s.who]["username"],
-             "shift_start": stamp(s.start), "shift_end": stamp(s.end)}
+            {
+                "user_pk": s.who,
+                "user_email": self.users[s.who]["email"],
+                "user_username": self.users[s.who]["username"],
+                "shift_start": stamp(s.start),
+                "shift_end": stamp(s.end),
+            }
             for s in self.final(schedule, start, end)
-        ]  # fmt: skip
+        ]
         paging = {"next": None, "previous": None, "current_page_number": 1, "page_size": 50, "total_pages": 1}
         return {"count": len(results), "results": results, **paging}
 
@@ -166,9 +188,13 @@ class Api:
         lines = ["BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Kestrel Cloud//Duty manager//EN"]
         for n, span in enumerate(self.schedules.feeds[wanted]):
             lines += [
-                "BEGIN:VEVENT", f"UID:duty-{n}@example.com", f"SUMMARY:{self.users[span.who]['username']}",
-                f"DTSTART:{span.start:%Y%m%dT%H%M%SZ}", f"DTEND:{span.end:%Y%m%dT%H%M%SZ}", "END:VEVENT",
-            ]  # fmt: skip
+                "BEGIN:VEVENT",
+                f"UID:duty-{n}@example.com",
+                f"SUMMARY:{self.users[span.who]['username']}",
+                f"DTSTART:{span.start:%Y%m%dT%H%M%SZ}",
+                f"DTEND:{span.end:%Y%m%dT%H%M%SZ}",
+                "END:VEVENT",
+            ]
         raise Reply(200, "\r\n".join([*lines, "END:VCALENDAR", ""]), {"Content-Type": "text/calendar"})
 
 
@@ -178,7 +204,7 @@ def date(query, name):
         raise Reply(400, {name: ["This field is required."]})
     for form in ("%Y-%m-%dT%H:%M", "%Y-%m-%d"):
         try:
-            return instant(datetime.strptime(query.get(name), form), "UTC")
+            return datetime.strptime(query.get(name), form).replace(tzinfo=UTC)
         except ValueError:
             continue
     problem = "Datetime has wrong format. Use one of these formats instead: YYYY-MM-DDThh:mm, YYYY-MM-DD."

@@ -49,11 +49,20 @@ class Schedules:
 
     def shift(self, kind, name, start, duration, **fields):
         schedule = self.all[-1]
-        self.shifts.append({
-            "id": key("O", len(self.shifts)), "team_id": schedule["team_id"], "schedule": schedule["id"], "name": name,
-            "type": kind, "time_zone": None, "start": start, "rotation_start": start,
-            "duration": int(duration.total_seconds()), **fields,
-        })  # fmt: skip
+        self.shifts.append(
+            {
+                "id": key("O", len(self.shifts)),
+                "team_id": schedule["team_id"],
+                "schedule": schedule["id"],
+                "name": name,
+                "type": kind,
+                "time_zone": None,
+                "start": start,
+                "rotation_start": start,
+                "duration": int(duration.total_seconds()),
+                **fields,
+            }
+        )
         if schedule["type"] == "web" or kind != "override":
             schedule["shifts"].append(self.shifts[-1]["id"])
 
@@ -74,17 +83,32 @@ class Schedules:
         self.shift(kind, None, start, duration, users=[key("U", handle) for handle in who.split("+")], **fields)
 
     def swap(self, giver, taker, start, end):
-        self.swaps.append({
-            "id": key("SSR", len(self.swaps)), "schedule": self.all[-1]["id"], "swap_start": start, "swap_end": end,
-            "beneficiary": key("U", giver), "benefactor": taker and key("U", taker), "description": "Away",
-            "status": "taken" if taker else "open", "created_at": self.at(-3, MON, 9),
-            "updated_at": self.at(-3, TUE, 9),
-        })  # fmt: skip
+        self.swaps.append(
+            {
+                "id": key("SSR", len(self.swaps)),
+                "schedule": self.all[-1]["id"],
+                "swap_start": start,
+                "swap_end": end,
+                "beneficiary": key("U", giver),
+                "benefactor": taker and key("U", taker),
+                "description": "Away",
+                "status": "taken" if taker else "open",
+                "created_at": self.at(-3, MON, 9),
+                "updated_at": self.at(-3, TUE, 9),
+            }
+        )
 
     def compute(self):
         add = self.rotation
         self.schedule("Compute follow-the-sun", "Compute", ZONES["BER"])
-        add("Original", "2022-10-03T08:00", WEEK, "weekly", "annika gone deb", until=datetime(2024, 4, 8))
+        add(
+            "Original",
+            "2022-10-03T08:00",
+            WEEK,
+            "weekly",
+            "annika gone deb",
+            until=datetime.fromisoformat("2024-04-08T00:00"),
+        )
         add("APAC", "2024-04-08T00:00", 8 * HOUR, "weekly", "tama pippa rohan", by_day=WEEKDAYS)
         add("EMEA", "2024-04-08T08:00", 8 * HOUR, "daily", "annika mateusz fionn mgarcia", by_day=WEEKDAYS)
         add("AMER", "2024-04-08T16:00", 8 * HOUR, "weekly", "deb andre yuki", by_day=WEEKDAYS)
@@ -103,11 +127,27 @@ class Schedules:
     def network(self):
         add = self.rotation
         self.schedule("Network (Terraform)", "Network", ZONES["BER"], "calendar")
-        add("net-week", "2023-09-04T09:00", WEEK, "weekly", "etienne saskia goran niall",
-            start_rotation_from_user_index=2, level=0)  # fmt: skip
+        add(
+            "net-week",
+            "2023-09-04T09:00",
+            WEEK,
+            "weekly",
+            "etienne saskia goran niall",
+            start_rotation_from_user_index=2,
+            level=0,
+        )
         add("net-weekend", "2023-09-08T18:00", 63 * HOUR, "weekly", "petra omar lotte", level=2)
-        add("net-new-york", "2024-05-06T13:00", 5 * HOUR, "weekly", "mariag", "recurrent_event",
-            by_day=["MO", "WE"], time_zone=ZONES["NY"], week_start="SU")  # fmt: skip
+        add(
+            "net-new-york",
+            "2024-05-06T13:00",
+            5 * HOUR,
+            "weekly",
+            "mariag",
+            "recurrent_event",
+            by_day=["MO", "WE"],
+            time_zone=ZONES["NY"],
+            week_start="SU",
+        )
         self.once("single_event", "saskia+goran", self.at(2, THU, 22), 6 * HOUR, level=3)
         self.once("override", "niall", self.at(10, SAT, 20), 14 * HOUR)
 
@@ -115,8 +155,15 @@ class Schedules:
         add = self.rotation
         self.schedule("Storage", "Storage", ZONES["CHI"])
         add("Safety net", "2023-02-06T15:00", WEEK, "weekly", "hank")
-        add("12 hours", "2025-01-06T13:00", 12 * HOUR, "hourly", "june ishaan felix gone cora abe tina",
-            interval=12, level=2)  # fmt: skip
+        add(
+            "12 hours",
+            "2025-01-06T13:00",
+            12 * HOUR,
+            "hourly",
+            "june ishaan felix gone cora abe tina",
+            interval=12,
+            level=2,
+        )
         self.once("override", "tina", wall(self.now, "UTC").replace(minute=0, second=0, microsecond=0) - HOUR, DAY)
         self.schedule("Observability pairs", "Observability", ZONES["LON"])
         add("Pairs", "2024-02-05T10:00", 2 * WEEK, "weekly", "vera+quinn kofi+bea lars+uma", interval=2)

@@ -40,12 +40,16 @@ class Staff:
 def user(person):
     slack = {"user_id": code("U", 10, person.handle), "team_id": "T0KESTREL"}
     return {
-        "id": key("U", person.handle), "grafana_id": person.number + 2, "email": person.email,
+        "id": key("U", person.handle),
+        "grafana_id": person.number + 2,
+        "email": person.email,
         "username": person.email if person.number % 4 == 3 else person.handle,
-        "slack": slack if person.number % 5 else None, "role": ROLES.get(person.handle, "editor"),
-        "is_phone_number_verified": bool(person.phone), "timezone": person.zone if person.number % 6 else None,
+        "slack": slack if person.number % 5 else None,
+        "role": ROLES.get(person.handle, "editor"),
+        "is_phone_number_verified": bool(person.phone),
+        "timezone": person.zone if person.number % 6 else None,
         "teams": [team_id(name) for name in [person.team, *SECOND_TEAMS.get(person.handle, [])]],
-    }  # fmt: skip
+    }
 
 
 def notification_rules(person):
@@ -53,8 +57,14 @@ def notification_rules(person):
     usual = [["slack", 300, "sms", 600, "phone_call"], ["mobile_app", 60, "email"], ["telegram"], ["email"]]
     plans = {False: usual[person.number % 4], True: ["mobile_app_critical", "phone_call", 300, "phone_call"]}
     return [
-        {"id": key("N", person.handle, important, n), "user_id": key("U", person.handle), "position": n,
-         "important": important,
-         **({"type": "wait", "duration": step} if isinstance(step, int) else {"type": f"notify_by_{step}"})}
-        for important, plan in plans.items() for n, step in enumerate(plan) if person.number % 13 != 12
-    ]  # fmt: skip
+        {
+            "id": key("N", person.handle, important, n),
+            "user_id": key("U", person.handle),
+            "position": n,
+            "important": important,
+            **({"type": "wait", "duration": step} if isinstance(step, int) else {"type": f"notify_by_{step}"}),
+        }
+        for important, plan in plans.items()
+        for n, step in enumerate(plan)
+        if person.number % 13 != 12
+    ]

@@ -6,12 +6,19 @@ from ..times import SAT, TUE, WED, stamp, upcoming
 from .staff import condition, criteria, every_day, minutes, team_ref, weekdays
 
 TEAM_INTEGRATIONS = [
-    ("Platform Prometheus", "Prometheus", "Platform"), ("Platform API", "API", "Platform"),
-    ("CloudWatch eu-west-1", "CloudWatch", "Platform"), ("Payments API", "API", "Payments"),
-    ("Payments Datadog", "Datadog", "Payments"), ("Airflow", "API", "Data"), ("SIEM", "API", "Security"),
-    ("Support inbox", "Email", "Merchant Support"), ("Support API", "API", "Merchant Support"),
-    ("Old Pingdom", "PingdomWebhook", "Platform"), ("Slack alerts", "SlackApp", None), ("Default API", "API", None),
-]  # fmt: skip
+    ("Platform Prometheus", "Prometheus", "Platform"),
+    ("Platform API", "API", "Platform"),
+    ("CloudWatch eu-west-1", "CloudWatch", "Platform"),
+    ("Payments API", "API", "Payments"),
+    ("Payments Datadog", "Datadog", "Payments"),
+    ("Airflow", "API", "Data"),
+    ("SIEM", "API", "Security"),
+    ("Support inbox", "Email", "Merchant Support"),
+    ("Support API", "API", "Merchant Support"),
+    ("Old Pingdom", "PingdomWebhook", "Platform"),
+    ("Slack alerts", "SlackApp", None),
+    ("Default API", "API", None),
+]
 
 
 class Alerting:
@@ -33,19 +40,39 @@ class Alerting:
             heartbeat("old-backup", None, 25, "hours", "P3") | {"enabled": False},
         ]
         self.policies = [
-            policy("Staging is P5", "alert", None, condition("tags", "contains", "staging"), priority="P5",
-                   message="{{message}}", **{"continue": True}),
+            policy(
+                "Staging is P5",
+                "alert",
+                None,
+                condition("tags", "contains", "staging"),
+                priority="P5",
+                message="{{message}}",
+                **{"continue": True},
+            ),
             policy("Drop sandbox", "notification", "Payments", condition("entity", "equals", "sandbox"), suppress=True),
-            policy("P4 waits for morning", "notification", "Data", condition("priority", "equals", "P4"),
-                   delayAction={"delayOption": "next-weekday", "untilHour": 9, "untilMinute": 0}),
-        ]  # fmt: skip
+            policy(
+                "P4 waits for morning",
+                "notification",
+                "Data",
+                condition("priority", "equals", "P4"),
+                delayAction={"delayOption": "next-weekday", "untilHour": 9, "untilMinute": 0},
+            ),
+        ]
         start, end = (stamp(upcoming(now, "UTC", 3, SAT, hour)) for hour in (1, 5))
-        self.maintenance = [{
-            "id": guid("maintenance"), "status": "planned", "description": "Ledger upgrade",
-            "time": {"type": "schedule", "startDate": start, "endDate": end},
-            "rules": [{"state": "disabled",
-                       "entity": {"id": guid("integration", "Payments Datadog"), "type": "integration"}}],
-        }]  # fmt: skip
+        self.maintenance = [
+            {
+                "id": guid("maintenance"),
+                "status": "planned",
+                "description": "Ledger upgrade",
+                "time": {"type": "schedule", "startDate": start, "endDate": end},
+                "rules": [
+                    {
+                        "state": "disabled",
+                        "entity": {"id": guid("integration", "Payments Datadog"), "type": "integration"},
+                    }
+                ],
+            }
+        ]
         self.services = [
             {"id": guid("service", name), "name": name, "description": "", "teamId": guid("team", team), "tags": []}
             for name, team in (("Card processing", "Payments"), ("API gateway", "Platform"))
@@ -62,7 +89,12 @@ class Alerting:
         if team:
             record["ownerTeam"] = team_ref(team)
         if repeat:
-            record["repeat"] = dict(waitInterval=10, count=repeat, resetRecipientStates=False, closeAlertAfterAll=False)
+            record["repeat"] = {
+                "waitInterval": 10,
+                "count": repeat,
+                "resetRecipientStates": False,
+                "closeAlertAfterAll": False,
+            }
         self.escalations.append(record)
 
     def add_escalations(self):
@@ -70,8 +102,14 @@ class Alerting:
         backup, commanders = "schedule:Platform_secondary", "schedule:Incident commanders"
         add("Platform_escalation", "Platform", (0, platform), (5, backup), (15, "team:Platform", "all"), repeat=2)
         add("Platform_P1", "Platform", (0, platform), (0, backup), (0, "maren"), (10, commanders))
-        add("Payments_escalation", "Payments", (0, payments), (5, payments, "next"), (20, "team:Payments", "admins"),
-            (120, "priya", "default", "if-not-closed"))  # fmt: skip
+        add(
+            "Payments_escalation",
+            "Payments",
+            (0, payments),
+            (5, payments, "next"),
+            (20, "team:Payments", "admins"),
+            (120, "priya", "default", "if-not-closed"),
+        )
         add("Card schemes", "Payments", (0, "akim2"), (0, "fatima"), (10, payments))
         add("Data_escalation", "Data", (3, "schedule:Data_schedule"), (30, "paul"), (30, "wendy"))
         add("Security_escalation", "Security", (0, "schedule:Security_schedule"), (10, "team:Security", "users"))
@@ -80,33 +118,64 @@ class Alerting:
 
     def route(self, team, name, notify, *conditions, any_of=False, during=None, zone="Europe/London"):
         rules = self.routing.setdefault(guid("team", team), [])
-        rules.append({
-            "id": guid("route", team, name), "name": name, "isDefault": name.startswith("Default"),
-            "order": len(rules), "criteria": criteria(*conditions, any_of=any_of), "timezone": zone,
-            "notify": self.staff.recipient(notify), **({"timeRestriction": during} if during else {}),
-        })  # fmt: skip
+        rules.append(
+            {
+                "id": guid("route", team, name),
+                "name": name,
+                "isDefault": name.startswith("Default"),
+                "order": len(rules),
+                "criteria": criteria(*conditions, any_of=any_of),
+                "timezone": zone,
+                "notify": self.staff.recipient(notify),
+                **({"timeRestriction": during} if during else {}),
+            }
+        )
 
     def add_routing(self):
         add, when, default = self.route, condition, "Default Routing Rule"
         add("Platform", "Staging", "none", when("tags", "contains", "staging"))
         add("Platform", "P1", "escalation:Platform_P1", when("priority", "equals", "P1"))
         add("Platform", default, "escalation:Platform_escalation")
-        add("Payments", "Schemes", "escalation:Card schemes", when("message", "matches", ".*(Visa|Amex).*"),
-            when("extra-properties", "equals", "acquiring", key="component"), any_of=True)  # fmt: skip
+        add(
+            "Payments",
+            "Schemes",
+            "escalation:Card schemes",
+            when("message", "matches", ".*(Visa|Amex).*"),
+            when("extra-properties", "equals", "acquiring", key="component"),
+            any_of=True,
+        )
         add("Payments", default, "escalation:Payments_escalation")
-        add("Data", "Quiet nights", "none", when("priority", "equals", "P1", True),
-            when("source", "starts-with", "airflow"), during=every_day(22, 6), zone=ZONES["NY"])  # fmt: skip
+        add(
+            "Data",
+            "Quiet nights",
+            "none",
+            when("priority", "equals", "P1", True),
+            when("source", "starts-with", "airflow"),
+            during=every_day(22, 6),
+            zone=ZONES["NY"],
+        )
         add("Data", default, "escalation:Data_escalation")
         add("Security", default, "escalation:Security_escalation")
-        add("Merchant Support", "Desk hours", "schedule:Merchant Support_schedule", during=weekdays(8, 20),
-            zone=ZONES["SYD"])  # fmt: skip
+        add(
+            "Merchant Support",
+            "Desk hours",
+            "schedule:Merchant Support_schedule",
+            during=weekdays(8, 20),
+            zone=ZONES["SYD"],
+        )
         add("Merchant Support", default, "escalation:Support_escalation")
 
     def integration(self, name, kind, team):
         record = {
-            "id": guid("integration", name), "name": name, "type": kind, "enabled": not name.startswith("Old"),
-            "suppressNotifications": False, "ignoreRespondersFromPayload": False, "responders": [], "isAdvanced": False,
-        }  # fmt: skip
+            "id": guid("integration", name),
+            "name": name,
+            "type": kind,
+            "enabled": not name.startswith("Old"),
+            "suppressNotifications": False,
+            "ignoreRespondersFromPayload": False,
+            "responders": [],
+            "isAdvanced": False,
+        }
         if team:
             record |= {"teamId": guid("team", team), "ownerTeam": team_ref(team), "assignedTeam": team_ref(team)}
         if kind == "Email":
@@ -133,10 +202,17 @@ def actions(integration):
 
 def heartbeat(name, team, interval, unit, priority):
     return {
-        "name": name, "description": "", "interval": interval, "intervalUnit": unit, "enabled": True, "expired": False,
-        "alertMessage": f"{name} is expired", "alertTags": ["heartbeat"], "alertPriority": priority,
+        "name": name,
+        "description": "",
+        "interval": interval,
+        "intervalUnit": unit,
+        "enabled": True,
+        "expired": False,
+        "alertMessage": f"{name} is expired",
+        "alertTags": ["heartbeat"],
+        "alertPriority": priority,
         **({"ownerTeam": team_ref(team)} if team else {}),
-    }  # fmt: skip
+    }
 
 
 def policy(name, kind, team, when, **effects):
@@ -166,9 +242,15 @@ def expected_pages(now):
         page("A policy suppresses it", "Payments API", [], "Refund queue slow", entity="sandbox"),
         page("Outside the rule's hours", "Airflow", ["Data_schedule"], "Load failed", source="airflow-prod"),
         page("Inside the rule's hours", "Airflow", [], "Load failed", night, source="airflow-prod"),
-        page("A negated condition", "Airflow", ["Data_schedule"], "Load failed", night, source="airflow",
-             priority="P1"),
+        page(
+            "A negated condition", "Airflow", ["Data_schedule"], "Load failed", night, source="airflow", priority="P1"
+        ),
         page("The payload names the team", "Default API", ["Security_schedule"], "Root login", responders=security),
-        page("Straight to a schedule", "Support API", ["Merchant Support_schedule"], "Merchant locked out",
-             upcoming(now, ZONES["SYD"], 1, TUE, 10)),
-    ]  # fmt: skip
+        page(
+            "Straight to a schedule",
+            "Support API",
+            ["Merchant Support_schedule"],
+            "Merchant locked out",
+            upcoming(now, ZONES["SYD"], 1, TUE, 10),
+        ),
+    ]

@@ -139,9 +139,11 @@ class Api:
     @get("/v2/users/*/(teams|schedules|escalations|forwarding-rules)")
     def belonging_to_user(self, query, name, kind):
         records = {
-            "teams": self.staff.teams, "schedules": self.schedules.all, "escalations": self.alerting.escalations,
+            "teams": self.staff.teams,
+            "schedules": self.schedules.all,
+            "escalations": self.alerting.escalations,
             "forwarding-rules": self.schedules.forwardings,
-        }[kind]  # fmt: skip
+        }[kind]
         user = self.user(name)["id"]
         found = [record for record in records if user in repr(omit(record, "toUser"))]
         return envelope(data=[pick(r, "id", "name", "enabled") if kind in ("teams", "schedules") else r for r in found])

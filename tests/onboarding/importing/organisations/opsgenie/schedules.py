@@ -31,10 +31,13 @@ class Schedules:
     def rotation(self, name, start, kind, who, restriction=None, length=1, end=None):
         schedule = self.all[-1]
         rotation = {
-            "id": guid(schedule["name"], name), "name": name, "type": kind, "length": length,
+            "id": guid(schedule["name"], name),
+            "name": name,
+            "type": kind,
+            "length": length,
             "startDate": stamp(parse(start, schedule["timezone"]) if isinstance(start, str) else start),
             "participants": [self.staff.recipient(word) for word in who.split()],
-        }  # fmt: skip
+        }
         if restriction:
             rotation["timeRestriction"] = restriction
         if end:
@@ -43,17 +46,27 @@ class Schedules:
 
     def override(self, who, start, end, *rotations):
         schedule = self.all[-1]
-        self.overrides[schedule["id"]].append({
-            "alias": guid(schedule["name"], who, stamp(start)), "user": self.staff.recipient(who),
-            "startDate": stamp(start), "endDate": stamp(end),
-            "rotations": [pick(r, "id", "name") for r in schedule["rotations"] if r["name"] in rotations],
-        })  # fmt: skip
+        self.overrides[schedule["id"]].append(
+            {
+                "alias": guid(schedule["name"], who, stamp(start)),
+                "user": self.staff.recipient(who),
+                "startDate": stamp(start),
+                "endDate": stamp(end),
+                "rotations": [pick(r, "id", "name") for r in schedule["rotations"] if r["name"] in rotations],
+            }
+        )
 
     def forward(self, giver, taker, start, end):
-        self.forwardings.append({
-            "id": guid("forward", giver), "alias": f"{giver}-leave", "fromUser": self.staff.ref(giver),
-            "toUser": self.staff.ref(taker), "startDate": stamp(start), "endDate": stamp(end),
-        })  # fmt: skip
+        self.forwardings.append(
+            {
+                "id": guid("forward", giver),
+                "alias": f"{giver}-leave",
+                "fromUser": self.staff.ref(giver),
+                "toUser": self.staff.ref(taker),
+                "startDate": stamp(start),
+                "endDate": stamp(end),
+            }
+        )
 
     def platform(self):
         self.schedule("Platform_schedule", "Platform", ZONES["LON"])

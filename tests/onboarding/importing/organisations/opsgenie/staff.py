@@ -9,14 +9,14 @@ TEAMS = {
     "Fatima Qureshi/LON/Fatima.Qureshi, Callum Reid/LON, Noémie Roux/BER, Henry Adeyemi/LON",
     "Data": "Wendy Marsh/NY, Ignacio Peña/NY, Tariq Bell/CHI, Sunita Rao/IND, Vikram Joshi/IND, Grace Odom/NY,"
     "Paul Lindqvist/NY",
-    "Security": "Ilse Krüger/BER, Dmitri Orlov/BER, Yasmin Aydın/BER, Łukasz Wrona/BER/lukasz.wrona, Carla Neri/BER,"
-    "Ben Ashby/LON/ben.ashby+oncall",
+    "Security": "Ilse Krüger/BER, Dmitri Orlov/BER, Yasmin Ayd\u0131n/BER, Łukasz Wrona/BER/lukasz.wrona,"
+    " Carla Neri/BER,Ben Ashby/LON/ben.ashby+oncall",
     "Merchant Support": "Tess Calloway/SYD, Hamish Boyd/SYD, Ngaire Parata/AKL, Jun Seo/SYD, Ravi Menon/SYD,"
     "Elise Moreau/SYD, Owen Tull/SYD, Marta Silva/LON",
 }
 SECOND_TEAMS = {"Security": ["maren"], "Payments": ["tomas"]}
 ROLES = {"maren": "Owner", "priya": "Admin", "ilse": "Admin", "henry": "Stakeholder", "marta": "Support lead"}
-DAYS = "monday tuesday wednesday thursday friday saturday sunday".split()
+DAYS = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"]
 
 
 def minutes(amount):
@@ -83,11 +83,17 @@ class Staff:
     def add(self, person):
         role = ROLES.get(person.handle, "User")
         user = self.ref(person.handle) | {
-            "fullName": person.name, "role": {"id": guid("role", role) if " " in role else role, "name": role},
-            "blocked": person.handle == "paul", "verified": person.handle != "owen", "timeZone": person.zone,
-            "locale": "en_US", "createdAt": "2021-03-08T10:14:52.318Z", "tags": [], "details": {},
+            "fullName": person.name,
+            "role": {"id": guid("role", role) if " " in role else role, "name": role},
+            "blocked": person.handle == "paul",
+            "verified": person.handle != "owen",
+            "timeZone": person.zone,
+            "locale": "en_US",
+            "createdAt": "2021-03-08T10:14:52.318Z",
+            "tags": [],
+            "details": {},
             "userAddress": dict.fromkeys(("country", "state", "city", "line", "zipCode"), ""),
-        }  # fmt: skip
+        }
         addresses = {"email": person.email}
         if person.phone:
             addresses |= dict.fromkeys(("sms", "voice"), "{}-{}".format(*person.phone))
@@ -95,10 +101,15 @@ class Staff:
             addresses["mobile"] = "iPhone"
         self.users.append(user)
         self.contacts[user["id"]] = [
-            {"id": guid(person.handle, method), "method": method, "to": to, "applyOrder": order,
-             "status": {"enabled": (person.handle, method) != ("dale", "sms")}}
+            {
+                "id": guid(person.handle, method),
+                "method": method,
+                "to": to,
+                "applyOrder": order,
+                "status": {"enabled": (person.handle, method) != ("dale", "sms")},
+            }
             for order, (method, to) in enumerate(addresses.items())
-        ]  # fmt: skip
+        ]
         self.rules[user["id"]] = notification_rules(person, addresses)
 
 
@@ -108,18 +119,28 @@ def notification_rules(person, addresses):
     def add(name, action, delays, **more):
         parent = {"id": guid(person.handle, name), "name": name}
         steps = [
-            {"_parent": parent, "id": guid(person.handle, name, method), "enabled": True,
-             "contact": {"method": method, "to": addresses[method]},
-             **({"sendAfter": minutes(delay)} if action == "create-alert" else {})}
-            for method, delay in delays.items() if method in addresses
-        ]  # fmt: skip
+            {
+                "_parent": parent,
+                "id": guid(person.handle, name, method),
+                "enabled": True,
+                "contact": {"method": method, "to": addresses[method]},
+                **({"sendAfter": minutes(delay)} if action == "create-alert" else {}),
+            }
+            for method, delay in delays.items()
+            if method in addresses
+        ]
         usual = {"actionType": action, "order": len(rules), "enabled": True, "criteria": criteria(), "steps": steps}
         rules.append(parent | usual | more)
 
     if person.number % 5 == 1:
         urgent = criteria(condition("priority", "equals", "P1"))
-        add("P1 rings", "create-alert", {"voice": 0, "email": 0}, criteria=urgent,
-            repeat={"loopAfter": 5, "enabled": True})  # fmt: skip
+        add(
+            "P1 rings",
+            "create-alert",
+            {"voice": 0, "email": 0},
+            criteria=urgent,
+            repeat={"loopAfter": 5, "enabled": True},
+        )
     if person.number % 10 == 2:
         add("Nights", "create-alert", {"voice": 0}, timeRestriction=every_day(22, 7))
     if person.number % 10 == 4:

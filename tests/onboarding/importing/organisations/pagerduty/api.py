@@ -106,18 +106,22 @@ class Api:
         if offset + limit > 10000:
             raise invalid("Offset plus limit must not exceed 10000.")
         return {
-            name: [show(record) for record in records[offset : offset + limit]], "limit": limit, "offset": offset,
-            "more": offset + limit < len(records), "total": len(records) if query.get("total") == "true" else None,
-        }  # fmt: skip
+            name: [show(record) for record in records[offset : offset + limit]],
+            "limit": limit,
+            "offset": offset,
+            "more": offset + limit < len(records),
+            "total": len(records) if query.get("total") == "true" else None,
+        }
 
     def listing(self, query, name, records, show=dict):
         """A page of the records that match `query` and `team_ids[]`, in order of name."""
         text, teams = query.get("query", "").lower(), set(query.all("team_ids[]"))
         found = [
-            record for record in records
+            record
+            for record in records
             if text in (record["summary"] + record.get("email", "")).lower()
             and (not teams or teams & {team["id"] for team in record.get("teams", [])})
-        ]  # fmt: skip
+        ]
         return self.page(query, name, sorted(found, key=lambda record: record["summary"].lower()), show)
 
     def included(self, query, name, reference):
@@ -160,11 +164,13 @@ class Api:
     @get("/(users|teams|escalation_policies|services|maintenance_windows)/*")
     def objects(self, query, kind, key=None):
         records = {
-            "users": self.users, "teams": self.staff.teams, "escalation_policies": self.policies,
+            "users": self.users,
+            "teams": self.staff.teams,
+            "escalation_policies": self.policies,
             "services": self.alerting.services,
             "maintenance_windows": [] if query.get("filter") in ("past", "ongoing") else self.alerting.maintenance,
             "priorities": [entity("priority", f"P{n}") | {"name": f"P{n}", "description": ""} for n in range(1, 6)],
-        }[kind]  # fmt: skip
+        }[kind]
         if key:
             record = self.find(records, key)
             return {record["type"]: self.show(query, record)}
@@ -222,15 +228,17 @@ class Api:
 
         record = omit(schedule, "schedule_layers") | {"time_zone": zone, "users": self.schedule_users(schedule)}
         record["escalation_policies"] = [
-            ref(policy) for policy in self.policies
+            ref(policy)
+            for policy in self.policies
             if any(t["id"] == schedule["id"] for rule in policy["escalation_rules"] for t in rule["targets"])
-        ]  # fmt: skip
+        ]
         if "schedule_layers" in parts:
             record["schedule_layers"] = [
-                layer | rendered(partial(rendering.layer_entries, layer, home))
+                layer
+                | rendered(partial(rendering.layer_entries, layer, home))
                 | {"restrictions": [rendering.restated(r, home, zone, self.now) for r in layer["restrictions"]]}
                 for layer in schedule["schedule_layers"]
-            ]  # fmt: skip
+            ]
         if "overrides_subschedule" in parts:
             entries = partial(rendering.override_entries, self.schedules.overrides[schedule["id"]])
             record["overrides_subschedule"] = {"name": "Overrides", **rendered(entries)}

@@ -48,7 +48,7 @@ def final(schedule, overrides, start, end):
 
 def restated(restriction, zone, other_zone, now):
     """A restriction as it reads in another zone. Using the offsets in force at `now` is inferred."""
-    clock = monday(datetime(2024, 1, 1)) + (restriction.get("start_day_of_week", 1) - 1) * DAY
+    clock = monday(datetime.fromisoformat("2024-01-01T00:00")) + (restriction.get("start_day_of_week", 1) - 1) * DAY
     clock += since_midnight(restriction) + (wall(now, other_zone) - wall(now, zone))
     day = {"start_day_of_week": clock.isoweekday()} if "start_day_of_week" in restriction else {}
     return restriction | day | {"start_time_of_day": f"{clock:%H:%M:%S}"}

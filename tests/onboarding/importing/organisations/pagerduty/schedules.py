@@ -38,11 +38,19 @@ class Schedules:
     def layer(self, name, first, turn, who, restrictions=(), start=None, end=None):
         schedule = self.all[-1]
         first = parse(first, schedule["time_zone"])
-        schedule["schedule_layers"].insert(0, {
-            "id": code("P", 6, schedule["name"], name), "name": name, "start": start or first, "end": end,
-            "rotation_virtual_start": first, "rotation_turn_length_seconds": int(turn.total_seconds()),
-            "users": [{"user": self.staff.ref(handle)} for handle in who.split()], "restrictions": list(restrictions),
-        })  # fmt: skip
+        schedule["schedule_layers"].insert(
+            0,
+            {
+                "id": code("P", 6, schedule["name"], name),
+                "name": name,
+                "start": start or first,
+                "end": end,
+                "rotation_virtual_start": first,
+                "rotation_turn_length_seconds": int(turn.total_seconds()),
+                "users": [{"user": self.staff.ref(handle)} for handle in who.split()],
+                "restrictions": list(restrictions),
+            },
+        )
 
     def override(self, who, start, end):
         overrides = self.overrides[self.all[-1]["id"]]
@@ -71,13 +79,20 @@ class Schedules:
         self.layer("Layer 1", "2022-04-05T11:00", WEEK, "dana jose chrislee imani", end=switch)
         self.layer("Layer 2", "2022-04-05T11:00", WEEK, "dana jose chrislee imani minh", start=switch)
         self.layer("Office hours", "2024-03-04T09:30", DAY, "walt leah rosa", weekly(range(5), "09:30", 8))
-        self.layer("Sale week", "2024-01-01T00:00", 8 * HOUR, "dana toby jose imani", (), self.at(3, MON, 0),
-                   self.at(4, MON, 0))  # fmt: skip
+        self.layer(
+            "Sale week",
+            "2024-01-01T00:00",
+            8 * HOUR,
+            "dana toby jose imani",
+            (),
+            self.at(3, MON, 0),
+            self.at(4, MON, 0),
+        )
         self.override("rosa", self.at(2, MON, 11), self.at(3, MON, 11))
         self.override("leah", self.at(2, THU, 18), self.at(2, FRI, 6))
 
     def other_teams(self):
-        self.schedule("Search – Bereitschaft", "Search & Discovery", ZONES["BER"])
+        self.schedule("Search \N{EN DASH} Bereitschaft", "Search & Discovery", ZONES["BER"])
         self.layer("Woche", "2023-01-09T10:00", WEEK, "jurgen elif olga matteo hanna")
         self.layer("Nächte", "2024-06-03T22:00", DAY, "radek chloe elif", daily("22:00", 9))
         self.layer("Sonntag", "2024-06-09T08:00", WEEK, "hanna matteo", weekly([SUN], "08:00", 26))

@@ -83,15 +83,38 @@ def user(person):
         methods["push"] = contact("push_notification", "Pixel", code("", 40, person.handle), device_type="android")
     if person.number % 9 == 4:
         methods["home"] = contact("email", "Home", f"{person.handle}.home@example.com", enabled=True)
-    plan = [("high", "push", 0), ("high", "email", 0), ("high", "sms", person.number % 3), ("high", "phone", 5),
-            ("high", "phone", 10), ("high", "home", 15), ("low", "email", 0)]  # fmt: skip
+    plan = [
+        ("high", "push", 0),
+        ("high", "email", 0),
+        ("high", "sms", person.number % 3),
+        ("high", "phone", 5),
+        ("high", "phone", 10),
+        ("high", "home", 15),
+        ("low", "email", 0),
+    ]
     rules = [
-        part("assignment_notification_rule", f"{delay} minutes: channel {methods[method]['id']}", "notification_rules",
-             (urgency, method, delay), urgency=urgency, start_delay_in_minutes=delay, contact_method=methods[method])
-        for urgency, method, delay in plan if method in methods and person.handle != "victor"
-    ]  # fmt: skip
+        part(
+            "assignment_notification_rule",
+            f"{delay} minutes: channel {methods[method]['id']}",
+            "notification_rules",
+            (urgency, method, delay),
+            urgency=urgency,
+            start_delay_in_minutes=delay,
+            contact_method=methods[method],
+        )
+        for urgency, method, delay in plan
+        if method in methods and person.handle != "victor"
+    ]
     return record | {
-        "name": person.name, "email": person.email, "time_zone": person.zone, "color": "teal", "description": None,
-        "role": ROLES.get(person.handle, "user"), "job_title": None, "invitation_sent": person.handle == "noah",
-        "contact_methods": list(methods.values()), "notification_rules": rules, "teams": [],
-    }  # fmt: skip
+        "name": person.name,
+        "email": person.email,
+        "time_zone": person.zone,
+        "color": "teal",
+        "description": None,
+        "role": ROLES.get(person.handle, "user"),
+        "job_title": None,
+        "invitation_sent": person.handle == "noah",
+        "contact_methods": list(methods.values()),
+        "notification_rules": rules,
+        "teams": [],
+    }
