@@ -23,7 +23,7 @@ from ..ingest.identity import identify, identity_reading, stage_in, usual_label
 from ..ingest.labels import short_host
 from ..ingest.stages import places_of
 from ..ingest.words.severity import has_assumed_severity, severity_of
-from .sent_fields import PREFIXES, sent_field
+from .sent_fields import PREFIXES, for_each_team, sent_field
 
 # The names of the conditions that are not about a single label. A label's name never contains a space.
 SERVICES, ENVIRONMENTS, SERVICE_OR_MACHINE = "any service", "any environment", "service or machine"
@@ -75,6 +75,11 @@ class RouteCriteria:
             return self
         labels = {name: value for name, value in self.labels.items() if name != REPLACED_SERVICE}
         return replace(self, services=(service,) if service else (), labels=labels)
+
+    @property
+    def for_each_team(self) -> tuple["RouteCriteria", ...]:
+        """The criteria of an alert for several Opsgenie teams, as if it had been sent to each of them alone."""
+        return tuple(replace(self, annotations=each) for each in for_each_team(self.annotations))
 
     @property
     def environment_labels(self) -> tuple[str, ...]:

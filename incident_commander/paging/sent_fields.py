@@ -12,6 +12,7 @@ from contextlib import suppress
 from ..ingest.opsgenie.alerts import ALIAS, DETAIL_PREFIX, KEY_TEAM, details_in
 
 PREFIXES = ("opsgenie:", "pagerduty:")
+TEAM = "opsgenie:team"
 KEY_DIGITS = 12
 """The number of hex digits of a routing key's hash that are stored with an alert."""
 _PAGERDUTY_PLACE = re.compile(r"(?:^|, )(source|component|group|class) = ")
@@ -22,6 +23,13 @@ def sent_field(label: str, name: str, labels: Mapping[str, str], annotations: Ma
     tool, _, field = label.partition(":")
     read = _opsgenie if tool == "opsgenie" else _pagerduty
     return tuple(filter(None, read(field, name, labels, annotations)))
+
+
+def for_each_team(annotations: Mapping[str, str]) -> list[Mapping[str, str]]:
+    """Return a copy of an alert's annotations for each of its teams, or none unless it has several teams."""
+    if KEY_TEAM in annotations or len(teams := _responding_teams(annotations)) <= 1:
+        return []
+    return [{**annotations, "opsgenie_responders": json.dumps([team])} for team in teams]
 
 
 def _opsgenie(field: str, name: str, labels: Mapping[str, str], annotations: Mapping[str, str]) -> list[str | None]:
@@ -46,9 +54,13 @@ def _teams(labels: Mapping[str, str], annotations: Mapping[str, str]) -> list[st
     """Return the names and IDs of an alert's teams. As in Opsgenie, the team that owns the key takes precedence."""
     if KEY_TEAM in annotations:
         return [annotations[KEY_TEAM]]
-    responders = [each for each in _listed(annotations, "responders") if isinstance(each, dict)]
-    teams = [each for each in responders if each.get("type") == "team"]
+    teams = _responding_teams(annotations)
     return [str(team[key]) for team in teams for key in ("name", "id") if key in team] or [labels.get("team")]
+
+
+def _responding_teams(annotations: Mapping[str, str]) -> list[dict[str, object]]:
+    responders = [each for each in _listed(annotations, "responders") if isinstance(each, dict)]
+    return [each for each in responders if each.get("type") == "team"]
 
 
 def _listed(annotations: Mapping[str, str], field: str) -> list[object]:

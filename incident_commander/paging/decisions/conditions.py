@@ -13,6 +13,7 @@ from ...ingest.heartbeats import has_test_labels
 from ...ingest.identity import identify
 from ...ingest.stages import places_of
 from ..matching import ENVIRONMENTS, SERVICES, Matcher, RouteCriteria
+from ..sent_fields import TEAM
 
 SETUP_TEST = ("TestAlert", "setup-test")
 """The name and the service of the alert that the commands on the Setup page send."""
@@ -116,7 +117,8 @@ class Conditions:
             for label in self._by_label
         )
         services = alert.established_services, alert.original.services
-        return *services, alert.established_environments, alert.environment_labels, *holding
+        teams = tuple(map(self._matched, alert.for_each_team)) if TEAM in self._by_label else ()
+        return *services, alert.established_environments, alert.environment_labels, teams, *holding
 
     def _evaluate(
         self, label: str, values: tuple[str, ...], exact_values: tuple[str, ...], is_from_production: bool

@@ -2,14 +2,16 @@
 
 An alert takes the first route that matches it. If that choice depends on a synonym or on a new name for its service,
 the alert also takes the route that it would take without that, so that being understood better never costs a page.
+An alert for several Opsgenie teams also takes the route of each team.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime
 from itertools import takewhile
 
 from ...domain.alert import URGENT
 from ..matching import ENVIRONMENTS, SERVICES, RouteCriteria
+from ..sent_fields import TEAM
 from .routing_file import Route
 
 
@@ -18,6 +20,24 @@ def routes_for(routes: Sequence[Route], alert: RouteCriteria, now: datetime) -> 
 
     If the alert's service was split or joined, the routes of the original service come first.
     """
+    taken = _routes_of_service(routes, alert, now)
+    if not (teams := alert.for_each_team) or not any(
+        each.label == TEAM for route in routes for each in route.alert_matchers
+    ):
+        return taken
+    return _paging([*taken, *(route for each in teams for route in _routes_of_service(routes, each, now))]) or taken
+
+
+def _paging(routes: Iterable[Route]) -> tuple[Route, ...]:
+    """Return the routes that notify somebody, with only the first of those that have the same recipients."""
+    paging: dict[str, Route] = {}
+    for each in routes:
+        if not each.mutes:
+            paging.setdefault(each.key, each)
+    return tuple(paging.values())
+
+
+def _routes_of_service(routes: Sequence[Route], alert: RouteCriteria, now: datetime) -> tuple[Route, ...]:
     original = alert.original
     taken = _routes_of(routes, original, now)
     if original is alert or (added := _route_of_new_name(routes, taken, alert, now)) is None:
@@ -41,11 +61,7 @@ def _routes_of(routes: Sequence[Route], alert: RouteCriteria, now: datetime) -> 
         return ()
     chosen, later = routes[first], routes[first + 1 :]
     others = (*_exact_route(chosen, later, alert, now), *_routes_of_each_name(chosen, routes, alert, now))
-    paging: dict[str, Route] = {}
-    for each in (chosen, *others):
-        if not each.mutes:
-            paging.setdefault(each.key, each)
-    return tuple(paging.values()) or (chosen,)
+    return _paging((chosen, *others)) or (chosen,)
 
 
 def _exact_route(chosen: Route, later: Sequence[Route], alert: RouteCriteria, now: datetime) -> Iterator[Route]:
