@@ -9,11 +9,12 @@ from incident_commander.onboarding.importing.sources.opsgenie import SOURCE as O
 from incident_commander.onboarding.importing.sources.pagerduty import SOURCE as PAGERDUTY
 from incident_commander.paging.decisions.conditions import Conditions
 from incident_commander.paging.matching import RouteCriteria, label_matchers, mistakes
+from incident_commander.paging.routes.choosing import routes_for
 from incident_commander.paging.routes.documents import routes_of
 
 from ...access.team import team_in
 from .mock_api import NOW, imported
-from .mock_opsgenie import ESCALATION, opsgenie
+from .mock_opsgenie import ESCALATION, opsgenie, user
 from .mock_pagerduty import ROUTING_KEY, paged, pagerduty
 
 SHARED_KEY, TEAM_KEY, ORCHESTRATION_KEY = "s" * 32, "t" * 32, "R" * 32
@@ -59,7 +60,7 @@ async def test_opsgenie_alerts_take_the_rules_of_their_team(client):
         "message": ("message", "starts-with", "[EU]"),
         "detail": ("extra-properties", "equals", "gold"),
         "entity": ("entity", "matches", r"till-\d+"),
-        "priority": ("priority", "greater-than", "P2"),
+        "priority": ("priority", "equals", "P1"),
         "unknown": ("message", "matches", "(?!x).*"),
     }
     api = opsgenie()
@@ -156,3 +157,68 @@ async def test_an_alert_takes_the_route_that_the_import_plans_for_its_key(client
     matchers = label_matchers(routing.routes[0].matchers, mutes=False)
     assert matchers
     assert all(each.matches(alert) for each in matchers)
+
+
+async def first_paged(client, organisation):
+    """Return who is paged first for each stored alert, by its summary. Alerts share conditions as they do in paging."""
+    routing = routes_of(plan_import(organisation, None, NOW).routes)
+    conditions = Conditions(frozenset(each for route in routing.routes for each in route.alert_matchers))
+    shared, paged = {}, {}
+    for incident in (await client.get("/api/incidents")).json()["incidents"]:
+        for stored in (await client.get(f"/api/incidents/{incident['id']}")).json()["alerts"]:
+            alert = stored["alert"]
+            condition = conditions.of({**alert, "name": "Down", "service": alert.get("service") or "", "alert": alert})
+            routes = routes_for(routing.routes, shared.setdefault(condition, condition).criteria, NOW)
+            paged[alert["annotations"]["summary"]] = {name for each in routes for name in routing.members(*each.notify)}
+    return paged
+
+
+async def test_an_alert_for_several_teams_pages_each_of_them_even_if_one_mutes_it(client):
+    api = opsgenie()
+    rules = [{"recipient": user(2)}]
+    api.paths["/v2/escalations"]["data"].append({"id": "e2", "name": "Search escalation", "rules": rules})
+    for name, notify in {"Quiet": {"type": "none"}, "Search": {"type": "escalation", "id": "e2"}}.items():
+        api.paths["/v2/teams"]["data"].insert(0, {"id": f"{name}-id", "name": name})
+        api.paths[f"/v2/teams/{name}-id"] = {"data": {"id": f"{name}-id", "name": name}}
+        api.paths[f"/v2/teams/{name}-id/routing-rules"] = {"data": [{"isDefault": True, "notify": notify}]}
+    expected = {
+        "Quiet": set(),
+        "Quiet Payments": {"Payments schedule"},
+        "Quiet Search": {"Person 2"},
+        "Payments Search": {"Payments schedule", "Person 2"},
+        "Quiet Unknown": {"Payments schedule", "Person 2"},
+    }
+    for teams in expected:
+        responders = [{"type": "team", "name": each} for each in teams.split()]
+        await post(client, "/v2/alerts", {"message": teams, "priority": "P1", "responders": responders})
+    assert await first_paged(client, await imported(OPSGENIE, api)) == expected
+
+
+async def test_disabled_services_and_unrouted_events_mute_only_their_own_routing_keys(client):
+    api = pagerduty(service={"status": "disabled"})
+    (disabled,) = api.paths["/services"]({})["services"]
+    services = [
+        disabled,
+        disabled | {"id": "V2", "name": "keyless", "integrations": []},
+        disabled | {"id": "V3", "name": "search", "integrations": [], "status": "active"},
+    ]
+    shop = {"id": "O1", "name": "shop", "integrations": [{"parameters": {"routing_key": ORCHESTRATION_KEY}}]}
+    orchestrations = [shop, {"id": "O2", "name": "hidden"}]
+    api.paths |= {
+        "/services": paged("services", services),
+        "/event_orchestrations": paged("orchestrations", orchestrations),
+    }
+    for each in orchestrations:
+        path = f"/event_orchestrations/{each['id']}"
+        api.paths[path] = {"orchestration": each}
+        api.paths[f"{path}/global"] = {"orchestration_path": {}}
+        api.paths[f"{path}/router"] = {"orchestration_path": {"catch_all": {"actions": {"route_to": "unrouted"}}}}
+    muted = {"disabled": ROUTING_KEY, "unrouted": ORCHESTRATION_KEY}
+    namesakes = dict.fromkeys(("checkout", "keyless", "shop", "hidden"), "n" * 32)
+    for name, key in (muted | namesakes).items():
+        payload = {"summary": name, "source": "web-1", "severity": "critical", "component": name}
+        await post(client, "/v2/enqueue", {"routing_key": key, "event_action": "trigger", "payload": payload})
+    await post(client, "/v2/alerts", {"message": "no key", "priority": "P1", "details": {"service": "checkout"}})
+    paged_first = await first_paged(client, await imported(PAGERDUTY, api))
+    assert {name for name, people in paged_first.items() if not people} == set(muted)
+    assert {name for name, people in paged_first.items() if people} == {*namesakes, "no key"}

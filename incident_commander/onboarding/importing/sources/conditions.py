@@ -7,12 +7,19 @@ from typing import NamedTuple
 from ....domain.matchers import LONGEST_MATCHER, LabelMatcher, expression
 from ..model import Condition
 
+UNKNOWN_ESCALATION = "unknown"
+"""An ID that no escalation has, so that the rule pages the people of every escalation."""
+
 
 class Alternative(NamedTuple):
     """One way in which a rule can match. All of its conditions must hold, including those that were not understood."""
 
     conditions: tuple[Condition, ...] = ()
     unknown: tuple[str, ...] = ()
+
+
+UNREADABLE = Alternative(unknown=("a part of the rule that could not be read",))
+"""What takes the place of all conditions of a rule that was only partly parsed."""
 
 
 def escaped(text: str) -> str:

@@ -2,14 +2,10 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Annotated, TypeVar
+from typing import TypeVar
 from urllib.parse import quote
-from zoneinfo import ZoneInfo
-
-from pydantic import AfterValidator, BaseModel, model_validator
 
 from ..client import MAX_CONCURRENT_REQUESTS, ImportFailed, Refused
 from ..model import Finding
@@ -17,28 +13,10 @@ from .source import Progress, ReportProgress
 
 MAX_PAGES = 1000
 """The maximum number of pages in one list, which ends a list that would otherwise never end."""
-_UNAVAILABLE = (HTTPStatus.PAYMENT_REQUIRED, HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND)
+_UNAVAILABLE = (HTTPStatus.PAYMENT_REQUIRED, HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND, HTTPStatus.GONE)
 
 T = TypeVar("T")
 R = TypeVar("R")
-
-
-def _known_zone(name: str) -> str:
-    with suppress(KeyError, OSError):
-        return ZoneInfo(name).key
-    raise ValueError("unknown time zone")
-
-
-ZoneName = Annotated[str, AfterValidator(_known_zone)]
-
-
-class Shape(BaseModel):
-    """A part of a response. Fields that are not declared are discarded, and a null counts as a missing field."""
-
-    @model_validator(mode="before")
-    @classmethod
-    def _without_nulls(cls, sent: object) -> object:
-        return {name: value for name, value in sent.items() if value is not None} if isinstance(sent, dict) else sent
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,10 +5,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
-from typing import TypeVar
+
+from pydantic import JsonValue, RootModel
 
 from ... import model
 from ...client import Client, ImportFailed, Parameters, Refused
+from ..parsing import ShapeT, all_parsed, id_of
 from ..reading import MAX_PAGES, endless, segment
 from ..source import COMPARED_PERIOD, Progress, ReportProgress
 from . import shapes
@@ -36,8 +38,6 @@ _STEPS = {
     "final_shifts": "Reading final schedules",
 }
 """What is read, in order. Each entry has an equal share of the progress."""
-
-ItemT = TypeVar("ItemT", bound=shapes.Item)
 
 
 async def read(client: Client, start: datetime, report: ReportProgress) -> model.Organisation:
@@ -72,7 +72,7 @@ async def read(client: Client, start: datetime, report: ReportProgress) -> model
             escalations=escalations_of(chains, policies, findings),
             rules=rules_of(integrations, routes, findings),
             heartbeats=heartbeats_of(integrations, findings),
-            findings=tuple(findings),
+            findings=tuple(dict.fromkeys(findings)),
         )
 
     return await asyncio.to_thread(assemble)
@@ -84,17 +84,16 @@ class _Api:
     report: ReportProgress
     findings: list[model.Finding]
 
-    async def all(self, shape: type[ItemT], resource: str, filters: Parameters | None = None) -> list[ItemT]:
+    async def all(self, shape: type[ShapeT], resource: str, filters: Parameters | None = None) -> list[ShapeT]:
         """Read a list by page number, because its links use the server's own idea of its address."""
-        items: dict[str, ItemT] = {}
-        page_shape: type[shapes.Page[ItemT]] = shapes.Page[shape]  # type: ignore[valid-type]
+        items: dict[str, JsonValue] = {}
         self._progress(resource, 0)
         for number in range(1, MAX_PAGES + 1):
             parameters = {**(filters or {}), "page": number, "perpage": PAGE_SIZE}
-            page = await self.client.get(page_shape, f"api/v1/{resource}/", parameters)
-            items |= {each.id: each for each in page.results}
+            page = await self.client.get(shapes.Page, f"api/v1/{resource}/", parameters)
+            items |= {id_of(each): each for each in page.results}
             if not page.next:
-                return list(items.values())
+                return all_parsed(shape, items.values(), resource, self.findings)
             self._progress(resource, len(items) / max(page.count, len(items), 1))
         raise endless(resource)
 
@@ -124,9 +123,9 @@ class _Api:
         shifts = await self.all(shapes.Shift, "on_call_shifts")
         # The list has no stable order, so a shift can be missing from all of its pages.
         missing = {shift for each in schedules for shift in each.shifts} - {each.id for each in shifts}
-        return shifts + [
-            await self.client.get(shapes.Shift, f"api/v1/on_call_shifts/{segment(each)}/") for each in sorted(missing)
-        ]
+        paths = (f"api/v1/on_call_shifts/{segment(each)}/" for each in sorted(missing))
+        others = [(await self.client.get(RootModel[JsonValue], each)).root for each in paths]
+        return shifts + all_parsed(shapes.Shift, others, "on_call_shifts", self.findings)
 
     async def final_shifts(
         self, schedules: Sequence[shapes.Schedule], start: datetime
@@ -137,11 +136,13 @@ class _Api:
             self._progress("final_shifts", len(found) / len(schedules))
             try:
                 path = f"api/v1/schedules/{segment(schedule.id)}/final_shifts/"
-                page = await self.client.get(shapes.Page[shapes.FinalShift], path, period)  # always a single page
+                page = await self.client.get(shapes.Page, path, period)  # always a single page
             except Refused:  # the comparison reports it
                 found[schedule.id] = None
                 continue
-            found[schedule.id] = tuple(map(_final_shift, page.results))
+            found[schedule.id] = tuple(
+                map(_final_shift, all_parsed(shapes.FinalShift, page.results, path, self.findings))
+            )
         self._progress("final_shifts", 1)
         return found
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from datetime import timedelta
 
 from ... import model
-from ..conditions import Alternative
+from ..conditions import UNKNOWN_ESCALATION, UNREADABLE, Alternative
 from . import shapes
 from .conditions import of_regex, of_template
 
@@ -75,7 +75,8 @@ def _rules(
         )
     for number, route in enumerate(routes, 1):
         name = f"{integration.title}, {'default route' if route.is_the_last_route else f'route {number}'}"
-        if is_alone and route.is_the_last_route and not route.escalation_chain_id:
+        escalation = UNKNOWN_ESCALATION if "escalation_chain_id" in route.unread else route.escalation_chain_id
+        if is_alone and route.is_the_last_route and not escalation:
             problem = (
                 "Its default route pages nobody. It was left out, because it would mute the alerts of every sender."
             )
@@ -87,13 +88,15 @@ def _rules(
                 scope=scope,
                 conditions=each.conditions,
                 unknown_conditions=each.unknown,
-                escalation=route.escalation_chain_id,
+                escalation=escalation,
             )
 
 
 def _alternatives(integration: shapes.Integration, route: shapes.Route) -> list[Alternative]:
     if route.is_the_last_route:
         return [Alternative()]
+    if route.unread:
+        return [UNREADABLE]
     if not route.routing_regex or route.routing_type == "labels":
         return [Alternative(unknown=("labels of the integration, which Grafana OnCall's API does not show",))]
     if route.routing_type == "jinja2":

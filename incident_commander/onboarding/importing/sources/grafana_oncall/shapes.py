@@ -1,21 +1,23 @@
 """Describes the parts of Grafana OnCall's responses that are read. They follow its `public_api` serializers."""
 
-from typing import Annotated, Generic, TypeVar
+from typing import Annotated, TypeVar
 
-from pydantic import AwareDatetime, BaseModel, BeforeValidator, Field, NaiveDatetime
+from pydantic import AwareDatetime, BeforeValidator, Field, JsonValue, NaiveDatetime
+
+from ..parsing import Shape
 
 T = TypeVar("T")
 Listed = Annotated[tuple[T, ...], BeforeValidator(lambda value: value or ())]
 """A list for which the API returns null when it is empty."""
 
 
-class Page(BaseModel, Generic[T]):
+class Page(Shape):
     count: int = 0
     next: str | None = None
-    results: list[T]
+    results: list[JsonValue]
 
 
-class Item(BaseModel):
+class Item(Shape):
     id: str
 
 
@@ -27,16 +29,21 @@ class Named(Item):
         return self.name or self.id
 
 
-class Slack(BaseModel):
+class Slack(Shape):
     user_id: str | None = None
     channel_id: str | None = None
+
+
+def _first_if_listed(sent: object) -> object:
+    """The API returns one Slack account, but its documentation shows a list."""
+    return next(iter(sent), None) if isinstance(sent, list) else sent
 
 
 class User(Item):
     username: str
     email: str | None = None
     role: str | None = None
-    slack: Slack | None = None
+    slack: Annotated[Slack | None, BeforeValidator(_first_if_listed)] = None
     teams: Listed[str] = ()
 
 
@@ -88,7 +95,7 @@ class Swap(Item):
     benefactor: str | None = None
 
 
-class FinalShift(BaseModel):
+class FinalShift(Shape):
     user_pk: str
     user_username: str | None = None
     shift_start: AwareDatetime
@@ -119,10 +126,10 @@ class Route(Item):
     slack: Slack | None = None
 
 
-class Heartbeat(BaseModel):
+class Heartbeat(Shape):
     """An integration's heartbeat. The API returns only its secret URL, which is not read."""
 
 
 class Integration(Named):
-    type: str
+    type: str = ""
     heartbeat: Heartbeat | None = None

@@ -2,10 +2,12 @@
 
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import TypeVar
+
+from pydantic import JsonValue
 
 from ...client import Client, Parameters
 from ...model import Finding
+from ..parsing import ShapeT, all_parsed, parsed
 from ..reading import MAX_PAGES, Stage, endless, if_available, optional, segment
 from ..source import COMPARED_PERIOD, ReportProgress
 from . import shapes
@@ -14,8 +16,6 @@ from .shapes import Answer
 USERS_PER_PAGE = 100
 _TIMELINE_DAYS = COMPARED_PERIOD.days + 2
 """A timeline starts at the beginning of a local day, so it needs extra days to cover the compared period."""
-
-T = TypeVar("T")
 
 
 @dataclass(slots=True)
@@ -60,10 +60,10 @@ class _Fetcher:
         account = self.account
         listing = Stage(report, "Reading the account", 0.0, 0.05)
         listing.reached(0, 1)
-        account.users = await self._list(Answer[list[shapes.User]], "v2/users", {"limit": USERS_PER_PAGE}, listing)
-        account.teams = {each.id: each for each in await self._list(Answer[list[shapes.Team]], "v2/teams")}
-        account.schedules = await self._list(Answer[list[shapes.Schedule]], "v2/schedules", {"expand": "rotation"})
-        escalations = await self._list(Answer[list[shapes.Escalation]], "v2/escalations")
+        account.users = await self._list(shapes.User, "v2/users", {"limit": USERS_PER_PAGE}, listing)
+        account.teams = {each.id: each for each in await self._list(shapes.Team, "v2/teams")}
+        account.schedules = await self._list(shapes.Schedule, "v2/schedules", {"expand": "rotation"})
+        escalations = await self._list(shapes.Escalation, "v2/escalations")
         account.escalations = {each.id: each for each in escalations}
         await self._optional_resources()
 
@@ -80,13 +80,13 @@ class _Fetcher:
     async def _optional_resources(self) -> None:
         account, findings = self.account, self.findings
         account.forwardings = await optional(
-            self._list(Answer[list[shapes.Forwarding]], "v2/forwarding-rules"), "Forwarding rules", findings
+            self._list(shapes.Forwarding, "v2/forwarding-rules"), "Forwarding rules", findings
         )
         account.integrations = await optional(
-            self._list(Answer[list[shapes.Integration]], "v2/integrations"), "Integrations", findings
+            self._list(shapes.Integration, "v2/integrations"), "Integrations", findings
         )
         account.maintenance = await optional(
-            self._list(Answer[list[shapes.Maintenance]], "v1/maintenance", {"type": "non-expired"}),
+            self._list(shapes.Maintenance, "v1/maintenance", {"type": "non-expired"}),
             "Maintenance periods",
             findings,
         )
@@ -94,28 +94,29 @@ class _Fetcher:
         await self._policies("alert", {})
 
     async def _heartbeats(self) -> list[shapes.Heartbeat]:
-        return (await self.client.get(Answer[shapes.Heartbeats], "v2/heartbeats")).data.heartbeats
+        answer = await self.client.get(Answer[shapes.Heartbeats], "v2/heartbeats")
+        return all_parsed(shapes.Heartbeat, answer.data.heartbeats, "v2/heartbeats", self.findings)
 
     async def _policies(self, kind: str, owner: Parameters) -> None:
-        request = self._list(Answer[list[shapes.Policy]], f"v2/policies/{kind}", owner)
+        request = self._list(shapes.Policy, f"v2/policies/{kind}", owner)
         policies = await optional(request, f"{kind.capitalize()} policies", self.findings)
         self.account.policies.extend(policies)
 
     async def _team(self, team_id: str) -> None:
         path = f"v2/teams/{segment(team_id)}"
-        self.account.teams[team_id] = (await self.client.get(Answer[shapes.Team], path)).data
-        rules = await self._list(Answer[list[shapes.RoutingRule]], f"{path}/routing-rules")
+        self.account.teams[team_id] = await self._one(shapes.Team, path) or self.account.teams[team_id]
+        rules = await self._list(shapes.RoutingRule, f"{path}/routing-rules")
         self.account.routing_rules[team_id] = sorted(rules, key=lambda rule: (rule.is_default, rule.order))
         for kind in ("alert", "notification"):
             await self._policies(kind, {"teamId": team_id})
 
     async def _schedule(self, schedule: shapes.Schedule) -> None:
         path = f"v2/schedules/{segment(schedule.id)}"
-        self.account.overrides[schedule.id] = await self._list(Answer[list[shapes.Override]], f"{path}/overrides")
+        self.account.overrides[schedule.id] = await self._list(shapes.Override, f"{path}/overrides")
         start = f"{self.now.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
         period: Parameters = {"date": start, "interval": _TIMELINE_DAYS, "intervalUnit": "days"}
-        timeline = await if_available(self.client.get(Answer[shapes.Timeline], f"{path}/timeline", period))
-        self.account.timelines[schedule.id] = timeline.data if timeline else None
+        timeline = await if_available(self._one(shapes.Timeline, f"{path}/timeline", period))
+        self.account.timelines[schedule.id] = timeline if timeline and not timeline.unread else None
 
     async def _user(self, user: shapes.User) -> None:
         path = f"v2/users/{segment(user.id)}"
@@ -123,21 +124,26 @@ class _Fetcher:
         rules = await optional(request, "Notification rules", self.findings)
         self.account.notification_rules[user.id] = rules
         if not any(step.enabled for rule in rules for step in rule.steps):
-            contacts = self._list(Answer[list[shapes.Contact]], f"{path}/contacts")
+            contacts = self._list(shapes.Contact, f"{path}/contacts")
             self.account.contacts[user.id] = await optional(contacts, "Contacts", self.findings)
 
     async def _notification_rules(self, path: str) -> list[shapes.NotificationRule]:
-        listed = await self._list(Answer[list[shapes.NotificationRule]], path)
-        return [
-            (await self.client.get(Answer[shapes.NotificationRule], f"{path}/{segment(rule.id)}")).data
+        listed = await self._list(shapes.NotificationRule, path)
+        rules = [
+            await self._one(shapes.NotificationRule, f"{path}/{segment(rule.id)}")
             for rule in sorted(listed, key=lambda rule: rule.order)
             if rule.enabled and rule.action_type == "create-alert"
         ]
+        return [each for each in rules if each]
+
+    async def _one(self, shape: type[ShapeT], path: str, parameters: Parameters | None = None) -> ShapeT | None:
+        answer = await self.client.get(Answer[dict[str, JsonValue]], path, parameters)
+        return parsed(shape, answer.data, path, self.findings)
 
     async def _list(
-        self, shape: type[Answer[list[T]]], path: str, parameters: Parameters | None = None, stage: Stage | None = None
-    ) -> list[T]:
-        page = await self.client.get(shape, path, parameters)
+        self, shape: type[ShapeT], path: str, parameters: Parameters | None = None, stage: Stage | None = None
+    ) -> list[ShapeT]:
+        page = await self.client.get(Answer[list[JsonValue]], path, parameters)
         listed = list(page.data)
         followed: set[str] = set()
         while page.data and (link := page.paging.next):
@@ -146,6 +152,6 @@ class _Fetcher:
             followed.add(link)
             if stage:
                 stage.reached(len(listed), page.total_count)
-            page = await self.client.get(shape, link)
+            page = await self.client.get(Answer[list[JsonValue]], link)
             listed += page.data
-        return listed
+        return all_parsed(shape, listed, path, self.findings)

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from .....domain.alert import Severity
 from ...model import Condition, Finding, Rule
-from ..conditions import escaped, matching, one_of
+from ..conditions import UNREADABLE, escaped, matching, one_of
 from . import shapes
 from .fetching import Account
 from .restrictions import windows_of
@@ -30,6 +30,8 @@ def rules_of(account: Account, findings: list[Finding]) -> tuple[Rule, ...]:
 
 
 def _alternatives(team: shapes.Team, stored: shapes.RoutingRule) -> list[Rule]:
+    if stored.unread:
+        return [_rule(team, stored, ()).updated({"unknown_conditions": UNREADABLE.unknown, "windows": ()})]
     conditions = stored.criteria.in_effect
     if stored.criteria.type == "match-any-condition" and conditions:
         return [_rule(team, stored, [each]) for each in conditions]
@@ -65,16 +67,14 @@ def _severities(priorities: Sequence[str]) -> tuple[Severity, ...] | None:
 
 
 def _priorities(stored: shapes.Condition) -> set[str] | None:
-    """Return the priorities that a condition allows, or None if it is not a known condition on the priority."""
+    """Return the priorities that a condition allows, or None if it is not a known condition on the priority.
+
+    Opsgenie does not document whether P1 is greater or less than P2, so only `equals` is known.
+    """
     expected = stored.expected_value.upper()
-    if stored.field != "priority" or expected not in SEVERITIES:
+    if stored.field != "priority" or stored.operation != "equals" or expected not in SEVERITIES:
         return None
-    allowed = {
-        "equals": {expected},
-        "greater-than": {each for each in SEVERITIES if each < expected},  # P1 is the greatest priority
-        "less-than": {each for each in SEVERITIES if each > expected},
-    }.get(stored.operation)
-    return set(SEVERITIES) - allowed if allowed is not None and stored.negated else allowed
+    return set(SEVERITIES) - {expected} if stored.negated else {expected}
 
 
 def _condition(stored: shapes.Condition) -> Condition | None:
@@ -113,8 +113,7 @@ _DIFFERENCES = (
         kind="account",
         subject="Teams of alerts",
         problem="A team's routes apply only to alerts that identify the team. Other alerts take the last route. "
-        "An alert for several teams takes only the first matching route, even if that notifies nobody. Responders "
-        "that are not teams are not paged.",
+        "Responders that are not teams are not paged.",
         advice="Make sure that each sender lists the team in responders, sends a team label, or uses a key whose name "
         "in IC_ALERT_SECRETS is TEAM/SENDER.",
     ),

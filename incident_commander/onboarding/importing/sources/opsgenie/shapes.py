@@ -3,10 +3,10 @@
 from datetime import timedelta
 from typing import Generic, Literal, TypeVar
 
-from pydantic import AwareDatetime, ConfigDict, Field
+from pydantic import AwareDatetime, ConfigDict, Field, JsonValue
 from pydantic.alias_generators import to_camel
 
-from ..reading import Shape, ZoneName
+from ..parsing import Shape, ZoneName
 
 T = TypeVar("T")
 Day = Literal["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"]
@@ -72,7 +72,7 @@ class Restriction(_Shape):
 class TimeRestriction(_Shape):
     """The times at which something applies. `type` says which of the other fields is in use."""
 
-    type: str = ""
+    type: Literal["", "time-of-day", "weekday-and-time-of-day"] = ""
     restriction: Restriction | None = None
     restrictions: list[Restriction] = []
 
@@ -90,7 +90,7 @@ class Condition(_Shape):
 class Criteria(_Shape):
     """The alerts to which a rule applies."""
 
-    type: str = "match-all"
+    type: Literal["match-all", "match-any-condition", "match-all-conditions"] = "match-all"
     conditions: list[Condition] = []
 
     @property
@@ -178,7 +178,7 @@ class RoutingRule(_Shape):
     criteria: Criteria = Criteria()
     timezone: ZoneName = "UTC"
     time_restriction: TimeRestriction = TimeRestriction()
-    notify: Reference
+    notify: Reference = Reference()
 
 
 class Rotation(_Shape):
@@ -301,7 +301,7 @@ class Heartbeat(_Shape):
 class Heartbeats(_Shape):
     """The list of heartbeats, which has an envelope of its own."""
 
-    heartbeats: list[Heartbeat] = []
+    heartbeats: list[JsonValue] = []
 
 
 class Policy(_Shape):

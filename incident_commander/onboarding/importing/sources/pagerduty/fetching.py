@@ -2,20 +2,20 @@
 
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
-from typing import TypeVar
+
+from pydantic import JsonValue
 
 from ...client import Client, Parameters
 from ...model import Finding
+from ..parsing import ShapeT, all_parsed, id_of, parsed
 from ..reading import MAX_PAGES, Stage, endless, if_available, optional, segment, unavailable
 from ..source import COMPARED_PERIOD, ReportProgress
 from . import shapes
-from .shapes import Page, Reference
+from .shapes import Answer, Page, Reference
 
 ENTRIES_PER_PAGE = 100
 OVERRIDES_PERIOD = timedelta(days=365)
-"""How far ahead overrides are read. PagerDuty lists them only for a period."""
-
-T = TypeVar("T", bound=Reference)
+"""How far ahead overrides are read. PagerDuty lists them only for a period, and documents no limit for its length."""
 
 
 @dataclass(slots=True)
@@ -59,11 +59,12 @@ class _Fetcher:
         people = Stage(report, "Reading people", 0.0, 0.3)
         people.reached(0, 1)
         included: Parameters = {"include[]": ["contact_methods", "notification_rules"], "total": "true"}
-        account.users = await self._list(Page[shapes.User], "users", included, people)
-        account.teams = await optional(self._list(Page[Reference], "teams"), "Teams", findings)
+        account.users = await self._list(shapes.User, "users", included, people)
+        account.teams = await optional(self._list(Reference, "teams"), "Teams", findings)
 
-        schedules = await self._list(Page[Reference], "schedules")
-        account.schedules = await Stage(report, "Reading schedules", 0.3, 0.5).read_each(schedules, self._schedule)
+        schedules = await self._list(Reference, "schedules")
+        layered = await Stage(report, "Reading schedules", 0.3, 0.5).read_each(schedules, self._schedule)
+        account.schedules = [each for each in layered if each]
         shift_based = self._shift_based_schedules(Stage(report, "Reading schedules", 0.5, 0.6))
         account.shift_based = await optional(shift_based, "Shift-based schedules", findings)
 
@@ -71,46 +72,50 @@ class _Fetcher:
         services.reached(0, 1)
         strategies = {"include[]": "escalation_rule_assignment_strategies"}
         # Plans without round robin refuse to include the strategies.
-        policies = await if_available(self._list(Page[shapes.EscalationPolicy], "escalation_policies", strategies))
-        account.policies = policies or await self._list(Page[shapes.EscalationPolicy], "escalation_policies")
-        account.services = await self._list(Page[shapes.Service], "services", {"include[]": "integrations"})
+        policies = await if_available(self._list(shapes.EscalationPolicy, "escalation_policies", strategies))
+        account.policies = policies or await self._list(shapes.EscalationPolicy, "escalation_policies")
+        account.services = await self._list(shapes.Service, "services", {"include[]": "integrations"})
         await services.read_each(account.services, self._service_rules)
         await self._event_rules(Stage(report, "Reading event rules", 0.9, 1.0))
         return account
 
     async def _event_rules(self, stage: Stage) -> None:
-        windows = self._list(Page[shapes.MaintenanceWindow], "maintenance_windows", {"filter": "open"})
+        windows = self._list(shapes.MaintenanceWindow, "maintenance_windows", {"filter": "open"})
         self.account.maintenance = await optional(windows, "Maintenance windows", self.findings)
         self.account.rulesets = await optional(self._rulesets(), "Rulesets", self.findings)
         self.account.routers = await optional(self._routers(stage), "Event orchestrations", self.findings)
 
-    async def _schedule(self, listed: Reference) -> shapes.Schedule:
+    async def _schedule(self, listed: Reference) -> shapes.Schedule | None:
         path = f"schedules/{segment(listed.id)}"
         # Without the parameter `time_zone`, restrictions are in the schedule's own zone.
-        answer = await self.client.get(shapes.ScheduleAnswer, path, self._period(COMPARED_PERIOD))
+        schedule = await self._one(shapes.Schedule, path, self._period(COMPARED_PERIOD))
         untruncated = {**self._period(OVERRIDES_PERIOD), "overflow": "true"}
-        overrides = await self.client.get(Page[shapes.Entry], f"{path}/overrides", untruncated)
-        self.account.overrides[listed.id] = overrides.entries
-        return answer.schedule
+        overrides = await self.client.get(Page, f"{path}/overrides", untruncated)
+        self.account.overrides[listed.id] = all_parsed(
+            shapes.Entry, overrides.entries, f"{path}/overrides", self.findings
+        )
+        return schedule
 
     async def _shift_based_schedules(
         self, stage: Stage
     ) -> list[tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]]]:
-        listed = await self._list(Page[Reference], "v3/schedules")
-        layered = {each.id for each in self.account.schedules}
-        return await stage.read_each([each for each in listed if each.id not in layered], self._shift_based)
+        listed = await self._list(Reference, "v3/schedules")
+        layered = self.account.overrides.keys()
+        schedules = await stage.read_each([each for each in listed if each.id not in layered], self._shift_based)
+        return [each for each in schedules if each]
 
-    async def _shift_based(self, listed: Reference) -> tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]]:
+    async def _shift_based(self, listed: Reference) -> tuple[shapes.ShiftSchedule, list[shapes.ShiftOverride]] | None:
         path = f"v3/schedules/{segment(listed.id)}"
         computed = {**self._period(COMPARED_PERIOD), "overflow": "true", "include[]": "final_schedule"}
-        answer = await self.client.get(shapes.ShiftScheduleAnswer, path, computed)
+        if (schedule := await self._one(shapes.ShiftSchedule, path, computed)) is None:
+            return None
         untruncated = {**self._period(OVERRIDES_PERIOD), "overflow": "true"}
-        return answer.schedule, await self._list(Page[shapes.ShiftOverride], f"{path}/overrides", untruncated)
+        return schedule, await self._list(shapes.ShiftOverride, f"{path}/overrides", untruncated)
 
     async def _rulesets(self) -> list[tuple[shapes.Ruleset, list[shapes.RulesetRule]]]:
         return [
-            (each, await self._list(Page[shapes.RulesetRule], f"rulesets/{segment(each.id)}/rules"))
-            for each in await self._list(Page[shapes.Ruleset], "rulesets")
+            (each, await self._list(shapes.RulesetRule, f"rulesets/{segment(each.id)}/rules"))
+            for each in await self._list(shapes.Ruleset, "rulesets")
         ]
 
     def _period(self, length: timedelta) -> dict[str, str]:
@@ -122,36 +127,41 @@ class _Fetcher:
         await self._read_rules(service, f"event_orchestrations/services/{segment(service.id)}", "Service event rules")
 
     async def _read_rules(self, owner: Reference, path: str, subject: str) -> None:
-        answer = await if_available(self.client.get(shapes.PathAnswer, path))
-        if answer is None:
+        rules = await if_available(self._one(shapes.Path, path))
+        if rules is None:
             self.findings.append(unavailable(subject))
         else:
-            self.account.event_rules[owner.id] = answer.orchestration_path
+            self.account.event_rules[owner.id] = rules
 
     async def _routers(self, stage: Stage) -> list[tuple[shapes.Orchestration, shapes.Path]]:
-        return await stage.read_each(await self._list(Page[Reference], "event_orchestrations"), self._router)
+        routers = await stage.read_each(await self._list(Reference, "event_orchestrations"), self._router)
+        return [each for each in routers if each]
 
-    async def _router(self, listed: Reference) -> tuple[shapes.Orchestration, shapes.Path]:
+    async def _router(self, listed: Reference) -> tuple[shapes.Orchestration, shapes.Path] | None:
         path = f"event_orchestrations/{segment(listed.id)}"
-        orchestration = (await self.client.get(shapes.OrchestrationAnswer, path)).orchestration
+        orchestration = await self._one(shapes.Orchestration, path)
         await self._read_rules(listed, f"{path}/global", "Global event rules")
-        return orchestration, (await self.client.get(shapes.PathAnswer, f"{path}/router")).orchestration_path
+        router = await self._one(shapes.Path, f"{path}/router")
+        return (orchestration, router) if orchestration and router else None
+
+    async def _one(self, shape: type[ShapeT], path: str, parameters: Parameters | None = None) -> ShapeT | None:
+        return parsed(shape, (await self.client.get(Answer, path, parameters)).entry, path, self.findings)
 
     async def _list(
-        self, shape: type[Page[T]], path: str, parameters: Parameters | None = None, stage: Stage | None = None
-    ) -> list[T]:
-        listed: dict[str, T] = {}
+        self, shape: type[ShapeT], path: str, parameters: Parameters | None = None, stage: Stage | None = None
+    ) -> list[ShapeT]:
+        listed: dict[str, JsonValue] = {}
         offset = 0
         for _ in range(MAX_PAGES):
             position: Parameters = {"limit": ENTRIES_PER_PAGE, "offset": offset}
-            page = await self.client.get(shape, path, {**(parameters or {}), **position})
-            has_news = any(each.id not in listed for each in page.entries)
-            listed.update((each.id, each) for each in page.entries)
+            page = await self.client.get(Page, path, {**(parameters or {}), **position})
+            has_news = any(id_of(each) not in listed for each in page.entries)
+            listed.update((id_of(each), each) for each in page.entries)
             offset += len(page.entries)
             if stage:
                 stage.reached(offset, page.total)
             if not page.more:
-                return list(listed.values())
+                return all_parsed(shape, listed.values(), path, self.findings)
             if not has_news:
                 break
         raise endless(path)

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from ...model import Condition, Finding, Rule, Window
-from ..conditions import Alternative, one_of
+from ..conditions import UNKNOWN_ESCALATION, UNREADABLE, Alternative, one_of
 from ..times import DAY_MINUTES, minutes_between, windows_on
 from . import shapes
 from .escalations import low_urgency_id
@@ -12,8 +12,6 @@ from .fetching import Account
 
 _UNROUTED = "unrouted"
 """Where a router sends the events that PagerDuty suppresses."""
-_UNKNOWN_ESCALATION = "unknown"
-"""An ID that no escalation has, so that the rule pages the people of every escalation."""
 _WHOLE_VALUE = (".*", "(.*)", "^(.*)$", ".+", "(.+)", "^(.+)$")
 """The regular expressions with which dynamic routing looks up a field's whole value."""
 
@@ -49,7 +47,7 @@ class _RuleReader:
         """Yield copies of a rule that page as a service does. A disabled service pages nobody."""
         service = self._services.get(service_id)
         if service is None:
-            yield rule.updated({"escalation": None if service_id == _UNROUTED else _UNKNOWN_ESCALATION})
+            yield rule.updated({"escalation": None if service_id == _UNROUTED else UNKNOWN_ESCALATION})
         elif service.status == "disabled":
             yield rule
         else:
@@ -59,6 +57,8 @@ class _RuleReader:
     def of_router(self, orchestration: shapes.Orchestration, router: shapes.Path) -> list[Rule]:
         owner = _owner(orchestration, (each.key_hash for each in orchestration.integrations))
         rules = list(self._to_other_policies(orchestration, owner))
+        if router.unread:
+            rules.append(_limited(owner, UNREADABLE).updated({"escalation": UNKNOWN_ESCALATION}))
         labelled = [(each.label or f"rule {number}", each) for number, each in enumerate(router.rules, 1)]
         for label, stored in (*labelled, ("other events", router.catch_all)):
             rules += self._routed(stored, owner.updated({"name": f"{owner.name}: {label}"}))
@@ -69,7 +69,7 @@ class _RuleReader:
 
     def of_ruleset(self, ruleset: shapes.Ruleset, stored_rules: Sequence[shapes.RulesetRule]) -> list[Rule]:
         enabled = [each for each in stored_rules if not each.disabled]
-        if not any(each.actions.route.value for each in enabled):  # every account has such a ruleset
+        if not any(each.actions.route.value or each.unread for each in enabled):  # every account has such a ruleset
             return []
         owner = _owner(ruleset, ruleset.routing_keys)
         rules: list[Rule] = []
@@ -79,7 +79,7 @@ class _RuleReader:
             if any(stored.time_frame.values()):
                 rule = _limited(rule, Alternative(unknown=("its time frame",)))
             service_id = _UNROUTED if stored.actions.suppress.is_permanent else stored.actions.route.value
-            for alternative in alternatives_of(stored.conditions):
+            for alternative in [UNREADABLE] if stored.unread else alternatives_of(stored.conditions):
                 rules += self.to_service(service_id, _limited(rule, alternative))
         return _minding_severities(rules)
 

@@ -1,13 +1,13 @@
 """Describes the parts of PagerDuty's responses that are imported."""
 
 from datetime import time
-from typing import Annotated, Generic, TypeVar
+from typing import Annotated, Literal
 
 from pydantic import AfterValidator, AliasChoices, AliasPath, AwareDatetime, Field, JsonValue
 
 from .....ingest.sources.pagerduty import integration
 from .....paging.sent_fields import KEY_DIGITS
-from ..reading import Shape, ZoneName
+from ..parsing import Shape, ZoneName
 
 _MAX_SECONDS = 10**9
 _MAX_MINUTES = 10**7
@@ -48,15 +48,20 @@ class Reference(Shape):
         return self.name or self.summary or self.id
 
 
-T = TypeVar("T")
-
-
-class Page(Shape, Generic[T]):
+class Page(Shape):
     """A page of any list."""
 
-    entries: list[T] = Field(validation_alias=AliasChoices(*_LISTS))
+    entries: list[JsonValue] = Field(validation_alias=AliasChoices(*_LISTS))
     more: bool = False
     total: int = 0
+
+
+class Answer(Shape):
+    """The response for one object."""
+
+    entry: dict[str, JsonValue] = Field(
+        validation_alias=AliasChoices("schedule", "orchestration", "orchestration_path")
+    )
 
 
 class ContactMethod(Reference):
@@ -95,7 +100,7 @@ class Entry(Shape):
 class Restriction(Shape):
     """Hours in every day, or in every week from the day `start_day_of_week`, where 1 is Monday."""
 
-    type: str
+    type: Literal["daily_restriction", "weekly_restriction"]
     start_time_of_day: time
     duration_seconds: int = Field(ge=0)
     start_day_of_week: int = 1
@@ -128,15 +133,9 @@ class Layer(Shape):
 class Schedule(Reference):
     """A schedule. The layer with the highest priority comes first."""
 
-    time_zone: ZoneName
+    time_zone: ZoneName = "UTC"
     schedule_layers: list[Layer] = []
     final_schedule: Rendered | None = None
-
-
-class ScheduleAnswer(Shape):
-    """The response for one schedule."""
-
-    schedule: Schedule
 
 
 class Member(Shape):
@@ -218,15 +217,9 @@ class Computed(Shape):
 class ShiftSchedule(Reference):
     """A shift-based schedule."""
 
-    time_zone: ZoneName
+    time_zone: ZoneName = "UTC"
     rotations: list[ShiftRotation] = []
     final_schedule: Computed | None = None
-
-
-class ShiftScheduleAnswer(Shape):
-    """The response for one shift-based schedule."""
-
-    schedule: ShiftSchedule
 
 
 class ShiftOverride(Reference):
@@ -316,12 +309,6 @@ class Orchestration(Reference):
     integrations: list[Integration] = []
 
 
-class OrchestrationAnswer(Shape):
-    """The response for one orchestration."""
-
-    orchestration: Orchestration
-
-
 class Expression(Shape):
     """A condition in the PagerDuty Condition Language."""
 
@@ -385,14 +372,8 @@ class Path(Shape):
 
     @property
     def changes_events(self) -> bool:
-        """Whether any rule changes an event, so that later rules see other fields than those that were sent."""
-        return any(each.actions.changes_event for each in (*self.rules, self.catch_all))
-
-
-class PathAnswer(Shape):
-    """The response for one path of an orchestration."""
-
-    orchestration_path: Path
+        """Whether any rule may change an event, so that later rules see other fields than those that were sent."""
+        return bool(self.unread) or any(each.actions.changes_event for each in (*self.rules, self.catch_all))
 
 
 class Ruleset(Reference):
@@ -423,7 +404,7 @@ class Subcondition(Shape):
 class Subconditions(Shape):
     """Comparisons that are joined by `and` or by `or`."""
 
-    operator: str = "and"
+    operator: Literal["and", "or"] = "and"
     subconditions: list[Subcondition] = []
 
 
@@ -452,7 +433,7 @@ class RulesetActions(Changes):
     suppress: Suppression = Suppression()
 
 
-class RulesetRule(Reference):
+class RulesetRule(Shape):
     """A rule of a ruleset. The first one that matches applies."""
 
     position: int = 0
