@@ -25,7 +25,7 @@ from wire import botocore_session, moment, stamp
 
 HISTORY = publishing.HISTORY
 FUTURE = 35
-"""The minutes of telemetry after the account was made."""
+"""The minutes of telemetry after an account has reached its age."""
 STORY_SECONDS = 7 * 60 + 25
 """The time from the onset to `now`. It does not depend on the account's age, so that every age has the same fault."""
 MAKING_CLIENT = Lock()
@@ -62,6 +62,7 @@ class Account(ABC):
         allowed: The only IAM actions that the product's role has, or None for a role that has all but `denied`.
         now: The time until which a fault writes its events. A service whose tasks fail until then keeps failing.
         horizon: The time at which the logs and the routine activity end. The emulator serves nothing before its time.
+            It must not depend on the real time, because each log line uses up random numbers, which changes later ones.
         busyness: How much routine activity there is: 0 for none, 1 on an ordinary day. A fault may set it.
         adjustments: For some metrics, `function(value, minutes)`, which adds the effect of routine activity.
     """
@@ -73,7 +74,7 @@ class Account(ABC):
     topology, resources = (), ()
     owners, kinds, names = {}, {}, {}
 
-    def __init__(self, emulator, account, tags="own", age=7, seed=1):
+    def __init__(self, emulator, account, tags="own", age=7, seed=1, first_minute=None):
         self.url, self.account, self.key, self.tagging, self.seed = (
             emulator.url,
             account,
@@ -82,10 +83,10 @@ class Account(ABC):
             seed,
         )
         self.random, self.ready = random.Random(seed), False
-        self.first_minute = int(time.time() // 60) - age
+        self.first_minute = first_minute or int(time.time() // 60) - age
         self.onset, self.created_at = self.first_minute * 60 + 5, time.time()
         self.now = self.onset + STORY_SECONDS
-        self.horizon = max(self.now, self.created_at) + 60 * FUTURE
+        self.horizon = max(self.now, self.onset + 60 * age) + 60 * FUTURE
         self.long_ago = self.onset - 20 * 86400
         self.calls, self.unanswered, self.queries, self.fields, self.tagged, self.services = (
             Counter(),

@@ -28,7 +28,7 @@ class Clock:
         return self._real_time() + self._offset
 
     def monotonic(self):
-        return time.monotonic() + self._offset
+        return self.time()
 
     def now(self, zone):
         return datetime.fromtimestamp(self.time(), zone)

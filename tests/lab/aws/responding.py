@@ -8,6 +8,7 @@ import asyncio
 import os
 from collections import deque
 from contextlib import asynccontextmanager, contextmanager
+from dataclasses import replace
 from functools import partial
 from unittest.mock import patch
 
@@ -20,6 +21,7 @@ from incident_commander.response.follow_up import FollowUp
 from incident_commander.response.model_follow_up import is_wanted
 from incident_commander.response.recheck import Recheck
 from incident_commander.response.stage_context import load_record
+from incident_commander.telemetry.aws.place import LIMITS
 
 from ..connected import OnlyGiven
 from ..in_process import Directly, InThisProcess, foundation, logged_errors
@@ -29,6 +31,8 @@ from .reading import accepted, credentials_of
 FILES = ("IC_DATA_DIR", "IC_RESOURCES_FILE", "IC_TOPOLOGY_FILE")
 """The server's settings that are used. Without the policy file, no plan waits for an approval, and none runs."""
 MODEL_POLL_SECONDS = 1.0
+SLOW_DOWN_FACTOR = 100
+"""How much slower time passes for the product, so that a busy machine gets the same answers as an idle one."""
 
 
 async def looks_at(account, variables, times):
@@ -38,10 +42,12 @@ async def looks_at(account, variables, times):
         variables: The environment variables that a server for this account would get.
     """
     looks = []
-    async with serving(account, variables, times[0]) as (server, clock):
-        for at in times:
-            clock.set(at)
-            looks.append(await server.look())
+    with _longer_timeouts():
+        async with serving(account, variables, times[0]) as (server, clock):
+            clock.slow_down(SLOW_DOWN_FACTOR)
+            for at in times:
+                clock.set(at)
+                looks.append(await server.look())
     return looks, server.most_calls
 
 
@@ -157,6 +163,22 @@ def _without_overhead(loader):
     with (
         patch("incident_commander.telemetry.aws.source.Pacer", lambda: lambda **_: None),
         patch("botocore.session.create_loader", lambda search_path: loader),
+    ):
+        yield
+
+
+@contextmanager
+def _longer_timeouts():
+    """Wait for the emulator on a busy machine. After a timeout, the product would answer without that call's data."""
+    timeout = asyncio.timeout
+    limits = replace(
+        LIMITS,
+        connect_seconds=LIMITS.connect_seconds * SLOW_DOWN_FACTOR,
+        read_seconds=LIMITS.read_seconds * SLOW_DOWN_FACTOR,
+    )
+    with (
+        patch("asyncio.timeout", lambda seconds: timeout(seconds and seconds * SLOW_DOWN_FACTOR)),
+        patch("incident_commander.telemetry.aws.source.LIMITS", limits),
     ):
         yield
 

@@ -142,3 +142,17 @@ def test_each_fault_has_three_runs_and_there_are_twenty_healthy_ones(lab):
     runs = lab.run.runs_of(lab.faults.values(), lab.run.make_parser().parse_args([]).seed)
     assert sum(fault.is_healthy for fault, _ in runs) == 20
     assert len(runs) == 20 + 3 * (len(lab.faults) - 20)
+
+
+def test_a_seed_gives_the_same_noise_whenever_a_run_starts(lab, clock):
+    options = lab.run.make_parser().parse_args([])
+    options.account_class, _ = lab.run.load("shop")
+    fault, stories = next(iter(lab.faults.values())), []
+    for number in range(2):
+        shop = import_module("trials").repeatable_account(fault, 900_000 + number, lab.emulator, options, seed=1)
+        lines = [(round(at - shop.onset), group) for at, group, _, _ in shop.lines]
+        calls = [(round(at - shop.onset), record["eventID"]) for at, record, _ in shop.trail]
+        stories.append((shop.onset % 300, shop.groups, lines, calls))
+        lab.emulator.forget(shop)
+        clock.set(clock.time() + 150)
+    assert stories[0] == stories[1]

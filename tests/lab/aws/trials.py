@@ -7,6 +7,8 @@ import time
 import zlib
 from pathlib import Path
 
+from moto.moto_api._internal import mock_random
+
 from judging import MARKS, judge_looks
 from product import ask, served, settings, settled
 
@@ -23,21 +25,30 @@ def runs_of(faults, seeds):
     return [(fault, seed) for fault in faults for seed in (seeds[:1] if fault.is_healthy else seeds)]
 
 
-def account_with(fault, number, emulator, options, seed=0, age=None):
+def account_with(fault, number, emulator, options, seed=0, age=None, first_minute=None):
     """Build a new account in which the fault has happened. `number` must differ from those of the other accounts."""
     own_seed = seed + zlib.crc32(fault.name.encode()) % 1000
     age = age or options.age or USUAL_AGE_MINUTES
-    account = options.account_class(emulator, f"111122{number:06}", options.tags, age, own_seed)
+    account = options.account_class(emulator, f"111122{number:06}", options.tags, age, own_seed, first_minute)
     account.build(fault)
     if options.released_role:
         account.allowed = {line for line in RELEASED_ROLE.read_text().splitlines() if not line.startswith("#")}
     return account
 
 
+def repeatable_account(fault, number, emulator, options, seed):
+    """Build an account whose IDs and noise depend only on the fault and the seed. Build only one at a time.
+
+    The seed also sets the onset's place in CloudWatch's five-minute periods.
+    """
+    mock_random.seed(f"{fault.name}/{seed}")
+    latest = int(time.time() // 60) - USUAL_AGE_MINUTES
+    return account_with(fault, number, emulator, options, seed, first_minute=latest - (latest - seed) % 5)
+
+
 async def try_in_process(fault, seed, number, emulator, work, options):
-    """Return the marks of a run in this process. The onset is on a fixed minute of five, so that a run repeats."""
-    age = USUAL_AGE_MINUTES + (int(time.time() // 60) - USUAL_AGE_MINUTES - seed) % 5
-    account, folder = account_with(fault, number, emulator, options, seed, age), folder_of(work, fault, seed)
+    """Return the marks of a run in this process."""
+    account, folder = repeatable_account(fault, number, emulator, options, seed), folder_of(work, fault, seed)
     first = (account.first_alert() or account.now) + DELIVERY_SECONDS
     if options.age:
         first = max(first, account.onset + 60 * options.age)
