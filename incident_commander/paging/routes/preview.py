@@ -16,6 +16,9 @@ from ..matching import RouteCriteria
 from .routing import Routing
 from .routing_file import Route, RoutingError
 
+MAX_CONDITIONS_CHARACTERS = 80
+"""How much of a route's conditions a warning quotes, if the route has no name."""
+
 
 class EscalationStep(Value):
     """One step of a route.
@@ -40,6 +43,7 @@ class Escalation(Value):
     """
 
     number: int
+    name: str = Field(default="", exclude_if=lambda name: not name)
     conditions: str
     steps: tuple[EscalationStep, ...]
     rounds: int | None
@@ -158,7 +162,10 @@ def _first_delay(route: Route) -> float:
 
 
 def _title(number: int, route: Route) -> str:
-    return f"Route {number} ({route.conditions or 'all other alerts'})"
+    description = route.name or route.conditions or "all other alerts"
+    if not route.name and len(description) > MAX_CONDITIONS_CHARACTERS:
+        description = f"{description[:MAX_CONDITIONS_CHARACTERS]}…"
+    return f"Route {number} ({description})"
 
 
 def _escalation(
@@ -172,4 +179,11 @@ def _escalation(
             steps.append(EscalationStep(names=names, paged=tuple(each.name for each in step), after_minutes=waited))
         waited += wait if step else 0
     waits = route.mutes and route.hours is not None
-    return Escalation(number=number, conditions=route.conditions, steps=tuple(steps), rounds=chain.rounds, waits=waits)
+    return Escalation(
+        number=number,
+        name=route.name,
+        conditions=route.conditions,
+        steps=tuple(steps),
+        rounds=chain.rounds,
+        waits=waits,
+    )

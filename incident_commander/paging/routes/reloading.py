@@ -162,7 +162,7 @@ async def difference_from_leader(database: Database, routing: Routing) -> str:
 
 def changes_between(database: Database, before: RoutingFile | None, after: RoutingFile | None) -> str:
     """Describe how two versions of the routes differ, without secrets. Return an empty string if they do not."""
-    old, new = _entries(database, before), _entries(database, after)
+    old, new = _named_entries(database, before), _named_entries(database, after)
     was, now = ([each for name, each in entries.items() if name.startswith("route ")] for entries in (old, new))
     for first, second, size in SequenceMatcher(None, was, now).get_matching_blocks():
         for offset in range(1, size + 1):  # a route that only got another number has not changed
@@ -187,6 +187,14 @@ def _entries(database: Database, file: RoutingFile | None) -> dict[str, str]:
     for kind, named in sections:
         entries |= {f"{kind} {name}": each for name, each in named.items()}
     return {name: database.seal(f"routes {each!r}".encode())[:16] for name, each in entries.items()}
+
+
+def _named_entries(database: Database, file: RoutingFile | None) -> dict[str, str]:
+    """Return the digests with the name of each route appended, so that renaming a route counts as a change."""
+    entries = _entries(database, file)
+    for number, route in enumerate(file.routes if file else (), 1):
+        entries[f"route {number}"] += route.name
+    return entries
 
 
 def _changes(before: Mapping[str, str], now: Mapping[str, str]) -> str:

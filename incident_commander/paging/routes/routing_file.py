@@ -2,11 +2,12 @@
 
 import json
 from collections import Counter
+from collections.abc import Iterator
 from datetime import datetime, timedelta
 from functools import cached_property
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
-from typing import Annotated, Self
+from typing import Annotated, Any, Self
 
 from pydantic import AfterValidator, BeforeValidator, Field, ValidationError, model_validator
 from pydantic_core import PydanticCustomError
@@ -35,6 +36,7 @@ from .shadowing import shadowed_routes
 MIN_WAIT_MINUTES = 1
 DEFAULT_WAIT_MINUTES = 10
 MAX_WAIT_MINUTES = 24 * 60
+MAX_ROUTE_NAME_CHARACTERS = 200
 
 
 class RoutingError(ValueError):
@@ -124,6 +126,7 @@ class Route(Importable):
     """A rule that says who is notified of certain alerts. A condition that is not set matches every alert.
 
     Attributes:
+        name: What pages and warnings call the route. It has no effect on paging, and need not be unique.
         services: Patterns for service names, in which `*` and `?` are wildcards. `environments` uses the same syntax.
         labels: Patterns in the same syntax for any of the alert's labels, by the label's name.
         matchers: Conditions on labels in Alertmanager's syntax.
@@ -136,6 +139,7 @@ class Route(Importable):
         page_risks_outside: The working hours. A risk pages if its limit is expected before they next begin.
     """
 
+    name: str = Field(default="", max_length=MAX_ROUTE_NAME_CHARACTERS, exclude_if=lambda name: not name)
     services: Names | None = None
     environments: Names | None = None
     severities: Annotated[tuple[Severity, ...] | None, BeforeValidator(_listed)] = None
@@ -147,6 +151,14 @@ class Route(Importable):
     take_within_minutes: Annotated[float | tuple[float, ...], BeforeValidator(_waits)] = DEFAULT_WAIT_MINUTES
     repeat: Annotated[bool | int | None, BeforeValidator(_repeats)] = None
     page_risks_outside: HoursList | None = None
+
+    def __repr_args__(self) -> Iterator[tuple[str | None, Any]]:
+        # Workers compare a digest of this text to find out whether they would page the same people.
+        return (each for each in super().__repr_args__() if each[0] != "name")
+
+    def numbered(self, number: int) -> str:
+        """Return the route's number, followed by its name if it has one, such as `3 (Payments at night)`."""
+        return f"{number} ({self.name})" if self.name else str(number)
 
     @cached_property
     def key(self) -> str:
@@ -271,7 +283,10 @@ class RoutingFile(Value):
     @cached_property
     def warnings(self) -> tuple[str, ...]:
         """A sentence for each pattern or route that cannot match what its author meant, which says what to do."""
-        patterns = (f"In route {n}, {each}." for n, route in enumerate(self.routes, 1) for each in route.warnings)
+        routes = enumerate(self.routes, 1)
+        patterns = (
+            f"In route {route.numbered(number)}, {each}." for number, route in routes for each in route.warnings
+        )
         return (*patterns, *shadowed_routes(self.routes))
 
     @model_validator(mode="after")

@@ -23,11 +23,15 @@ def shadowed_routes(routes: Sequence["Route"]) -> Iterator[str]:
         wider = next((earlier for earlier in candidates if _includes(routes[earlier - 1], route)), None)
         alike = first_with.setdefault(_meaning(route), number)
         if wider is not None:
-            yield f"Route {number} can never match, because route {wider} matches all its alerts. Move or remove it."
+            yield (
+                f"Route {route.numbered(number)} can never match, because route {routes[wider - 1].numbered(wider)} "
+                "matches all its alerts. Move or remove it."
+            )
         elif alike < number and not route.mutes:
             yield (
-                f"Routes {alike} and {number} differ only in a synonym or in letter case, so the alerts of route "
-                f"{number} take route {alike} too. If you mean different values, compare each with =~."
+                f"Routes {routes[alike - 1].numbered(alike)} and {route.numbered(number)} differ only in a synonym or "
+                f"in letter case, so the alerts of route {number} take route {alike} too. If you mean different "
+                "values, compare each with =~."
             )
         by_key[_key(route)].append(number)
 

@@ -79,7 +79,8 @@ def first_setup() -> rx.Component:
 def route_steps(route: RouteRow, *controls: rx.Component) -> rx.Component:
     """Render a route with its numbered steps."""
     return rx.el.li(
-        rx.el.div(rx.el.p(rx.el.strong("Route ", route.number), " · ", route.conditions), *controls),
+        rx.el.div(rx.el.p(rx.el.strong("Route ", route.number), " · ", route.title), *controls),
+        rx.cond(route.is_folded, expandable("Conditions", muted(route.conditions)), muted(route.conditions)),
         rows(
             route.steps,
             lambda step: rx.el.li(rx.el.strong(step.who), rx.el.span(step.when, class_name="muted")),

@@ -5,6 +5,9 @@ from ...domain.texts import wording as text
 from ...paging.routes.preview import Escalation, EscalationStep
 from ...paging.schedules.wording import people_text
 
+MAX_OPEN_CHARACTERS = 45
+"""The length up to which the conditions of a named route are not folded away. It is one line on a phone."""
+
 
 class StepRow(Value):
     """One step of a route: who is paged now, and when."""
@@ -14,10 +17,19 @@ class StepRow(Value):
 
 
 class RouteRow(Value):
-    """A route. `ending` says what happens after its last step."""
+    """A route.
+
+    Attributes:
+        title: The route's name, or else its conditions.
+        conditions: The conditions of a route that has a name.
+        is_folded: Whether `conditions` is so long that it is shown only on request.
+        ending: What happens after the last step.
+    """
 
     number: str
+    title: str
     conditions: str
+    is_folded: bool
     steps: list[StepRow]
     ending: str
 
@@ -32,7 +44,14 @@ def route_row(route: Escalation) -> RouteRow:
     else:
         ending = f"The steps are repeated {text.counted(route.rounds - 1, 'time')}." if route.rounds > 1 else ""
     conditions = route.conditions or ("All alerts" if route.number == 1 else "All other alerts")
-    return RouteRow(number=str(route.number), conditions=conditions, steps=[*map(_step, route.steps)], ending=ending)
+    return RouteRow(
+        number=str(route.number),
+        title=route.name or conditions,
+        conditions=conditions if route.name else "",
+        is_folded=bool(route.name) and len(conditions) > MAX_OPEN_CHARACTERS,
+        steps=[*map(_step, route.steps)],
+        ending=ending,
+    )
 
 
 def _step(step: EscalationStep) -> StepRow:

@@ -26,6 +26,7 @@ def route_form(draft: Draft, subject: str) -> Form:
     repeat = "true" if route.get("repeat") is True else str(int(route["repeat"])) if "repeat" in route else ""
     wait, *later_waits = _wait_fields(route, len(later))
     fields = [
+        FormField(name="name", label="Name (optional)", value=route.get("name", ""), example="Payments", wide=True),
         *(() if is_last else _conditions(route, subject or str(len(routes)), len(routes) - bool(subject))),
         heading("Who is paged?"),
         *first[:-1],
@@ -43,7 +44,7 @@ def route_form(draft: Draft, subject: str) -> Form:
     ]
 
     def apply(answers: Answers) -> None:
-        answers.copy_to(route, services=listed, environments=listed, matchers=str)
+        answers.copy_to(route, name=str, services=listed, environments=listed, matchers=str)
         answers.copy_to(route, severities=lambda written: listed(written.lower()), hours=lambda h: listed(h, ";"))
         answers.copy_to(route, repeat=lambda times: times == "true" or number(times))
         answers.copy_to(route, page_risks_outside=lambda hours: listed(hours, ";"))
