@@ -121,6 +121,7 @@ class Team:
             source=source,
             starts_at=before.starts_at if before and before.status == "firing" else self.now,
             received_at=self.now,
+            resolves=False if source == DECLARED_SOURCE else None,
         )
         (outcome,) = (await self.intake.accept([self.alerts[key]])).outcomes
         assert outcome.became != "failed"

@@ -1,0 +1,52 @@
+"""Hana goes away, and Kim may cover for her. The invariants check who is paged."""
+
+from datetime import timedelta
+
+from hypothesis import strategies as st
+from hypothesis.stateful import precondition, rule
+
+from incident_commander.paging.on_call.absences.requests import AbsenceAsked
+
+from ..on_call.away import own
+from .alerts import Alerts
+from .model import Absence
+from .organisation import severities
+
+
+class Absences(Alerts):
+    @precondition(lambda self: not self._has_absence())
+    @rule(
+        in_minutes=st.sampled_from([0, 0, 4]),
+        minutes=st.sampled_from([600, 10]),
+        cover=st.sampled_from(["later", "never", "at once"]),
+        severity=severities | st.none(),
+    )
+    def go_away(self, in_minutes, minutes, cover, severity):
+        starts_at = self.team.now + timedelta(minutes=in_minutes)
+        ends_at = starts_at + timedelta(minutes=minutes)
+        asked = AbsenceAsked(starts_at=starts_at, ends_at=ends_at, cover="kim" if cover == "at once" else None)
+        added = self.run(self.team.absences.add(own("hana"), asked)).absence
+        self.absence = Absence(added.id, starts_at, ends_at, is_covered=bool(asked.cover))
+        self.settle()
+        if severity:
+            self.fire("F", severity)
+        if cover == "later":
+            self.accept_cover()
+
+    @precondition(lambda self: self._has_absence() and not self.absence.is_covered)
+    @rule()
+    def accept_cover(self):
+        self.run(self.team.accept("kim", self.absence.id))
+        self.absence.is_covered = True
+        self.settle()
+        self.reached["cover is accepted while an alert pages"] += self.is_away and "F" in self.needing_attention()
+
+    @precondition(lambda self: self._has_absence())
+    @rule()
+    def cancel_the_absence(self):
+        self.run(self.team.absences.cancel(own("hana"), self.absence.id))
+        self.absence = None
+        self.settle()
+
+    def _has_absence(self):
+        return self.absence is not None and self.team.now < self.absence.ends_at

@@ -1,0 +1,228 @@
+"""What the state machine knows from its own steps: which alerts fire, who has seen them, and who is on call."""
+
+import asyncio
+from collections import Counter
+from contextlib import AsyncExitStack
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine
+
+from ..team import team
+from .organisation import DECLARED, RANK, ROUTES, SERVICES, SILENCES, chains
+from .watched_team import WatchedTeam
+
+
+@dataclass
+class Firing:
+    """An alert that fires.
+
+    Attributes:
+        outage_began_at: Since when its route has had alerts of at least this severity without a break.
+        seen: Whether somebody has acknowledged this very alert.
+        acknowledged: Whether somebody saw it, or saw an outage of its route that still includes it.
+    """
+
+    severity: str
+    incident: str
+    began_at: datetime
+    outage_began_at: datetime
+    closed_until: datetime | None = None
+    seen: bool = False
+    acknowledged: bool = False
+
+
+@dataclass
+class Request:
+    """A request for a responder."""
+
+    incident: str
+    name: str
+    person: str
+    is_answered: bool = False
+    has_ended: bool = False
+
+    @property
+    def is_waiting(self):
+        return not self.is_answered and not self.has_ended
+
+
+@dataclass
+class Absence:
+    """A period in which Hana is away."""
+
+    id: str
+    starts_at: datetime
+    ends_at: datetime
+    is_covered: bool
+
+
+class Model(RuleBasedStateMachine):
+    """The state that all rules share.
+
+    Attributes:
+        reached: How often each case has occurred, in all histories.
+        interrupted_at: When each incident was last closed or handed over, or had its acknowledgement withdrawn.
+        handovers: The alerts of each incident whose handover has not been acknowledged yet.
+        handed_over: The incidents that have ever been handed over.
+        asked_by_hand: The incidents that have had a declaration, a responder or a handover.
+        requests: The requests for responders in open incidents, by ID.
+        trials: The start and the end of each period of trial mode.
+    """
+
+    def __init__(self, reached: Counter):
+        super().__init__()
+        self.reached = reached
+        self.runner, self.stack = asyncio.Runner(), AsyncExitStack()
+        folder = Path(self.stack.enter_context(TemporaryDirectory()))
+        self.team = self.runner.run(self.stack.enter_async_context(team(folder, ROUTES, people="", kind=WatchedTeam)))
+        self.runner.run(self.team.load())
+        self.firing, self.requests, self.interrupted_at, self.handovers = {}, {}, {}, {}
+        self.silences, self.trials = [], []
+        self.handed_over, self.asked_by_hand = set(), set()
+        self.absence = None
+
+    def teardown(self):
+        self.runner.run(self.stack.aclose())
+        self.runner.close()
+
+    def run(self, action):
+        """Do something a moment after the last thing, so that no two escalations start at the same time.
+
+        The moment is so short that no deadline falls into it, so the action alone causes whatever happens.
+        """
+        try:
+            self.check()  # a rule may do several things
+        except AssertionError:
+            action.close()
+            raise
+        self.team.clock.at += timedelta(microseconds=1)
+        return self.runner.run(action)
+
+    def settle(self):
+        """Let paging react to what has just been done."""
+        return self.runner.run(self.team.settle())
+
+    def incident(self, key):
+        return self.runner.run(self.team.incident(key))
+
+    def some_open(self, data):
+        """Draw an alert that fires in an open incident. Return None if there is none."""
+        found = [key for key in sorted(self.firing) if self.incident(key).ended_at is None]
+        return data.draw(st.sampled_from(found)) if found else None
+
+    @property
+    def is_away(self):
+        return self.absence is not None and self.absence.starts_at <= self.team.now < self.absence.ends_at
+
+    @property
+    def on_call(self):
+        """Who is on call for `data`."""
+        return "kim" if self.is_away and self.absence.is_covered else "hana"
+
+    def in_trial(self, at=None):
+        return any(start <= (at or self.team.now) < end for start, end in self.trials)
+
+    def route(self, key, severity=None, *, at_any_hour=False):
+        """Return the name in the `notify` of an alert's route, or None if the alert is muted."""
+        severity, now = severity or self.firing[key].severity, self.team.now
+        is_quiet = not at_any_hour and now.hour == 12 and now.minute >= 20
+        if key == "F":
+            return "data"
+        if SERVICES[key] != "shop":
+            return "dba" if SERVICES[key] == "db" and not is_quiet else None
+        return "finn" if severity == "medium" else "ana"
+
+    def chain(self, route):
+        return chains(self.on_call)[route]
+
+    def first_person(self, key):
+        return self.chain(self.route(key)).steps[0][0]
+
+    def escalation(self, incident, route):
+        """Return the newest escalation of a route or a request, or None if it has never paged anybody."""
+        escalations = reversed(self.team.escalations.values())
+        return next((each for each in escalations if (each.incident, each.route) == (incident, route)), None)
+
+    def is_silenced(self, key):
+        return any(key in SILENCES[what] and until > self.team.now for what, until in self.silences)
+
+    def is_closed(self, key):
+        return (self.firing[key].closed_until or self.team.now) > self.team.now
+
+    def is_heard(self, key):
+        return bool(self.route(key)) and not self.is_silenced(key) and not self.is_closed(key)
+
+    def is_held(self, key):
+        """Return whether trial mode keeps an alert from paging."""
+        return self.in_trial() and key != DECLARED and key not in self.handovers.get(self.firing[key].incident, ())
+
+    def is_covered(self, key, by):
+        """Return whether one of some alerts has the same route as this one, and at least its severity."""
+        route = self.route(key, at_any_hour=True)
+        return any(self.route(each, at_any_hour=True) == route and self.rank(each) >= self.rank(key) for each in by)
+
+    def rank(self, key):
+        return RANK[self.firing[key].severity]
+
+    def alerts_in(self, incident):
+        return [key for key, alert in self.firing.items() if alert.incident == incident]
+
+    def alerts_with(self, key):
+        return self.alerts_in(self.firing[key].incident)
+
+    def heard(self, key):
+        """Return the alerts of this one's incident that are neither muted nor silenced."""
+        return [name for name in self.alerts_with(key) if self.is_heard(name)]
+
+    def paging_alerts(self, incident, route):
+        """Return the alerts for which a route may page, whether or not they are acknowledged."""
+        alerts = (key for key in self.alerts_in(incident) if self.is_heard(key) and not self.is_held(key))
+        return [key for key in alerts if self.route(key) == route and self.firing[key].severity != "low"]
+
+    def needing_attention(self):
+        return {
+            key: alert
+            for key, alert in self.firing.items()
+            if not alert.acknowledged and key in self.paging_alerts(alert.incident, self.route(key))
+        }
+
+    def note_arrival(self, key, severity, *, was_escalating=False):
+        """Note that an alert has begun to fire in an incident, or has changed its severity."""
+        incident, route, now = self.incident(key).id, self.route(key, severity, at_any_hour=True), self.team.now
+        outage = [
+            self.firing[name]
+            for name in self.alerts_in(incident)
+            if self.route(name, at_any_hour=True) == route and self.rank(name) >= RANK[severity] and not was_escalating
+        ]
+        outage_began_at = min((each.outage_began_at for each in outage), default=now)
+        is_covered = any(each.acknowledged for each in outage)
+        self.firing[key] = Firing(severity, incident, now, outage_began_at, acknowledged=is_covered)
+        if key == DECLARED:
+            self.asked_by_hand.add(incident)
+
+    def note_acknowledgement(self, key):
+        """Note that the whole incident of an alert was acknowledged."""
+        alerts, heard = self.alerts_with(key), self.heard(key)
+        for name in alerts:
+            self.firing[name].seen = name in (heard or alerts)
+            self.firing[name].acknowledged = self.firing[name].seen or self.is_covered(name, heard)
+        self.handovers.pop(self.firing[key].incident, None)
+
+    def note_interruption(self, key):
+        """Note that no earlier acknowledgement or page of an alert's incident counts any more."""
+        self.interrupted_at[self.firing[key].incident] = self.team.now
+        for name in self.alerts_with(key):
+            self.firing[name].seen = self.firing[name].acknowledged = False
+
+    def note_end(self, incident):
+        self.interrupted_at[incident] = self.team.now
+        self.requests = {name: each for name, each in self.requests.items() if each.incident != incident}
+
+    def note_answer(self, incident, person):
+        """Note that a person has answered all requests for their help with an incident."""
+        for request in self.requests.values():
+            request.is_answered |= (request.incident, request.person) == (incident, person)

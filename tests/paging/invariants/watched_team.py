@@ -1,0 +1,182 @@
+"""A team that notes every page as it is queued and sent, and whose phones can answer."""
+
+import json
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+
+import httpx
+from fastapi import FastAPI
+
+from incident_commander.api.twilio import twilio_router
+from incident_commander.domain.responders import ESCALATION_PREFIX
+from incident_commander.paging.personal.providers import TwilioSender
+from incident_commander.paging.personal.templates import Template
+
+from ...mock_twilio import NUMBER, SID, TOKEN, Sent, words_of
+from ..on_call.away import AwayTeam
+from ..team import Attempt
+
+SENDERS = {method: Template(method, url) for method, url in TwilioSender(SID, TOKEN, NUMBER).urls().items()}
+
+
+@dataclass(eq=False)
+class Escalation:
+    """One escalation, as it appeared in the outbox.
+
+    Attributes:
+        route: The name in its route's `notify`, or the ID of a request for a responder.
+        pages: Its pages, by their step and their contact.
+    """
+
+    incident: str
+    route: str
+    is_request: bool
+    started_at: datetime
+    pages: dict = field(default_factory=dict)
+
+    @property
+    def is_handover(self):
+        return any(each.person == "zoe" for each in self.pages.values())
+
+    def this_round(self, steps):
+        """Return the pages of the newest pass through a chain with this number of steps."""
+        newest = max(step for step, _ in self.pages) // steps
+        return [each for each in self.pages.values() if each.step // steps == newest]
+
+
+@dataclass(eq=False)
+class Page:
+    """One page to one contact, such as `ana text`.
+
+    Attributes:
+        earlier: The escalation's pages as they were when this one was queued.
+    """
+
+    escalation: Escalation = field(repr=False)
+    step: int
+    contact: str
+    severity: str
+    queued_at: datetime
+    earlier: dict = field(repr=False)
+    delivered_at: datetime | None = None
+    has_failed: bool = False
+    is_missed: bool = False
+    is_escalated: bool = False
+
+    @property
+    def person(self):
+        return self.contact.split()[0]
+
+
+@dataclass(eq=False)
+class PhonePage:
+    """A text message or a call that can be answered, with the pages that it carries and the answers that it has had."""
+
+    sent: Sent
+    at: datetime
+    pages: list
+    answers: set = field(default_factory=set)
+
+
+class WatchedTeam(AwayTeam):
+    """A team that pages plain phone numbers through Twilio, without a network.
+
+    Attributes:
+        escalations: All escalations, oldest first.
+        new_pages: The pages that were queued since the invariants were last checked.
+    """
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.escalations, self.new_pages, self.phone_pages = {}, [], []
+        self._queued, self._batch, self._api = {}, (), None
+
+    def start(self):
+        super().start()
+        self._api = None
+        answerable = self.notifications.sent_pages.answerable
+
+        async def noting_the_batch(channel, message, batch):
+            message = await answerable(channel, message, batch)
+            self._batch = batch
+            return message
+
+        self.notifications.sent_pages.answerable = noting_the_batch
+
+    async def load(self):
+        """Do the rest of what a new process does before it pages."""
+        await self.notifications.routing.replace_accounts((), SENDERS)
+        await self.overrides.load()
+
+    async def looked(self):
+        async with self.database.read() as unit:
+            waiting = await unit.outbox.waiting()
+        found = [(each, to, step) for each in waiting.values() for to in each.deliveries for step in to.pages]
+        for notification, delivery, step in found:
+            if page := self._queued.get(_identity(notification, delivery, step)):
+                page.has_failed = delivery.attempts > 0
+        earlier = {each: _copies(each.pages) for each in self.escalations.values()} if found else {}
+        for notification, delivery, step in found:
+            if (identity := _identity(notification, delivery, step)) not in self._queued:
+                escalation = self._escalation_of(notification.incident_id, step)
+                contact = _contact(self.notifications.routing.channels[delivery.channel])
+                page = Page(
+                    escalation, step.step, contact, notification.severity, self.now, earlier.get(escalation, {})
+                )
+                self._queued[identity] = escalation.pages[step.step, contact] = page
+                self.new_pages.append(page)
+                _forget_the_previous_shift(page)
+
+    async def send(self, channel, message):
+        contact = _contact(channel)
+        self.attempts.append(Attempt(self.now, contact, message, contact in self.down))
+        if contact in self.down:
+            return "it is down"
+        own = [(each, to) for each in self._batch for to in each.deliveries if to.channel == channel.name]
+        pages = [self._queued[_identity(each, to, step)] for each, to in own for step in to.pages]
+        for page in pages:
+            page.delivered_at, page.has_failed = self.now, False
+        if message.prompt:
+            fields = channel.twilio.fields(message, message.prompt) | {"From": NUMBER, "To": channel.twilio.numbers[0]}
+            self.phone_pages.append(PhonePage(Sent(fields), self.now, pages))
+        return ""
+
+    async def hears(self, request):
+        """Send a request from Twilio, and return what the person reads or hears in return. Raises Refused."""
+        if self._api is None:
+            self._api = FastAPI()
+            self._api.include_router(twilio_router(self.database, self.notifications))
+        async with httpx.AsyncClient(transport=httpx.ASGITransport(self._api)) as client:
+            return words_of((await client.send(request)).raise_for_status().text)
+
+    async def recorded(self):
+        """Return the kinds of all events of the incidents that have paged somebody."""
+        async with self.database.read() as unit:
+            incidents = {each.incident for each in self.escalations.values()}
+            return [event.kind for each in incidents for event in await unit.ledger.of_incident(each)]
+
+    def _escalation_of(self, incident, step):
+        is_request = step.route.startswith(ESCALATION_PREFIX)
+        route = step.route.removeprefix(ESCALATION_PREFIX) if is_request else "".join(json.loads(step.route)[0])
+        new = Escalation(incident, route, is_request, step.started_at)
+        return self.escalations.setdefault((incident, route, step.started_at), new)
+
+
+def _contact(channel):
+    if channel.twilio is None:
+        return f"{channel.person} push"
+    return f"{channel.person} {'call' if channel.twilio.is_call else 'text'}"
+
+
+def _identity(notification, delivery, step):
+    return notification.incident_id, notification.created_at, delivery.channel, step.route, step.started_at, step.step
+
+
+def _copies(pages):
+    return {key: replace(page) for key, page in pages.items()}
+
+
+def _forget_the_previous_shift(page):
+    """Somebody who has gone off call is paged again if they come back."""
+    if previous := {"hana": "kim push", "kim": "hana text"}.get(page.person):
+        page.escalation.pages.pop((page.step, previous), None)
