@@ -99,8 +99,11 @@ async def _read(source: Source, key: str, address: str) -> Organisation:
     with typer.progressbar(length=100, file=sys.stderr, hidden=hidden, show_eta=False, label="Connecting") as bar:
 
         def show(progress: Progress) -> None:
+            if hidden and progress.step != bar.label:
+                typer.echo(progress.step, err=True)
             bar.label = progress.step
             bar.update(round(100 * progress.share) - bar.pos)
+            bar.render_progress()  # an update shows a new label only if the bar has advanced
 
         return await read_organisation(source, key, utc_now(), show, address=address)
 

@@ -44,7 +44,7 @@ def test_an_empty_installation_imports_an_organisation_and_sends_a_test_page_wit
         fill_in(page, press(page, "Import from another tool").get_by_label("API key"), KEY, api.address)
         assert axe(page) == []
         expect(press(page, "Preview")).to_contain_text("shifts of the next 90 days are identical")
-        expect(dialog.locator(".import-counts dd")).to_have_text(["40", "1", "1", "1", "0", "1"])
+        expect(dialog.locator(".import-counts dd")).to_have_text(["40", "1", "2", "2", "0", "1"])
         assert (axe(page), smtp.recipients) == ([], [])
         expect(press(page, "Save")).to_have_count(0)
 

@@ -2,8 +2,8 @@
 
 import asyncio
 import json
-from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
 from typing import TypeVar
 
 import httpx
@@ -23,6 +23,8 @@ _WAIT_HEADERS = ("Retry-After", "RateLimit-Reset", "X-RateLimit-Period-In-Sec")
 
 M = TypeVar("M", bound=BaseModel)
 Parameters = Mapping[str, str | int | Sequence[str]]
+Waiting = Callable[[], AbstractContextManager[None]]
+"""Returns a context in which a request waits for a rate limit."""
 
 
 class ImportFailed(ValueError):
@@ -40,9 +42,15 @@ class Refused(ImportFailed):
 class Client:
     """A connection to the API of the tool that is called `title`."""
 
-    def __init__(self, http: httpx.AsyncClient, title: str, base: httpx.URL) -> None:
+    def __init__(self, http: httpx.AsyncClient, title: str, base: httpx.URL, waiting: Waiting = nullcontext) -> None:
         self._http, self._title, self._base = http, title, base
         self._slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
+        self._waiting = waiting
+        self._has_answered = False
+
+    def key_begins_with(self, prefix: str) -> bool:
+        """Return whether the Authorization header begins with a prefix, which identifies the kind of key."""
+        return str(self._http.headers.get("Authorization", "")).startswith(prefix)
 
     async def get(self, shape: type[M], address: str, parameters: Parameters | None = None) -> M:
         """Read a path below the API's address, or a link from an earlier response. Raises ImportFailed."""
@@ -84,15 +92,18 @@ class Client:
     async def _patiently(self, url: httpx.URL) -> tuple[httpx.Response, bytes]:
         """Send a request, and repeat it for as long as the rate limit allows waiting."""
         waited_seconds = 0.0
-        while True:
-            response, body = await self._with_retries(url)
-            if response.status_code != httpx.codes.TOO_MANY_REQUESTS:
-                return response, body
-            wait_seconds = _wait_seconds(response)
-            waited_seconds += wait_seconds
-            if waited_seconds > MAX_RATE_LIMIT_WAIT_SECONDS:
-                raise ImportFailed(f"the rate limit of {self._title} was reached; try again in a few minutes")
-            await asyncio.sleep(wait_seconds)
+        response, body = await self._with_retries(url)
+        if response.status_code != httpx.codes.TOO_MANY_REQUESTS:
+            return response, body
+        with self._waiting():
+            while response.status_code == httpx.codes.TOO_MANY_REQUESTS:
+                wait_seconds = _wait_seconds(response)
+                waited_seconds += wait_seconds
+                if waited_seconds > MAX_RATE_LIMIT_WAIT_SECONDS:
+                    raise ImportFailed(f"the rate limit of {self._title} was reached; try again in a few minutes")
+                await asyncio.sleep(wait_seconds)
+                response, body = await self._with_retries(url)
+        return response, body
 
     async def _with_retries(self, url: httpx.URL) -> tuple[httpx.Response, bytes]:
         for wait_seconds in (0.0, *RETRY_WAITS_SECONDS):
@@ -100,8 +111,13 @@ class Client:
             try:
                 response, body = await self._send(url)
             except httpx.HTTPError as error:
-                problem = f"the connection to {url.host} failed ({type(error).__name__}); check the address"
+                problem = (
+                    f"the connection to {self._title} broke during the import; check your network"
+                    if self._has_answered
+                    else f"the connection to {url.host} failed ({type(error).__name__}); check the address"
+                )
                 continue
+            self._has_answered = True
             if not response.is_server_error:
                 return response, body
             problem = f"{self._title} answered {url.path} with status {response.status_code}; check that it is up"
@@ -126,7 +142,9 @@ class Client:
 
 
 @asynccontextmanager
-async def connected(title: str, address: str, headers: Mapping[str, str]) -> AsyncIterator[Client]:
+async def connected(
+    title: str, address: str, headers: Mapping[str, str], waiting: Waiting = nullcontext
+) -> AsyncIterator[Client]:
     """Open a client for the API at an address. `headers` contain the key. Raises ImportFailed for invalid arguments."""
     try:
         base = httpx.URL(address.strip().rstrip("/") + "/")
@@ -137,7 +155,7 @@ async def connected(title: str, address: str, headers: Mapping[str, str]) -> Asy
     if not all(each.isascii() and each.isprintable() for each in headers.values()):
         raise ImportFailed("the API key contains a character that keys do not have; copy it again")
     async with httpx.AsyncClient(headers=dict(headers), timeout=TIMEOUT_SECONDS, follow_redirects=False) as http:
-        yield Client(http, title, base)
+        yield Client(http, title, base, waiting)
 
 
 def _wait_seconds(response: httpx.Response) -> float:

@@ -3,17 +3,21 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from pathlib import Path
+from typing import NamedTuple
 
 from ...domain.base import UtcDatetime, Value
 from ...domain.override import Override
 from ...paging.on_call.roster import OnCall
 from ...paging.routes.routing_file import RoutingFile
+from ...paging.schedules.model import Schedule
 from ...paging.schedules.turns import Cover, Turn, turns_of, turns_within
 from . import model
 from .conversion.schedules import is_imported
 
 _ROUNDING = timedelta(minutes=1)
 _CLOCK_CHANGE = timedelta(hours=1)
+_EDITED = "The schedule was edited in Incident Commander."
+_REMOVED_OVERRIDE = "An imported override was removed in Incident Commander."
 
 
 class Difference(Value):
@@ -53,6 +57,17 @@ class ScheduleComparison(Value):
         return not self.not_compared and not self.differences
 
 
+class LocalChanges(NamedTuple):
+    """The changes that were made here to what an earlier import produced.
+
+    Attributes:
+        unedited: The old tool's version of each schedule that was edited.
+    """
+
+    unedited: Mapping[str, Schedule] = {}
+    removed_overrides: Sequence[Override] = ()
+
+
 def compare_schedule(
     old: model.Schedule,
     name: str,
@@ -61,6 +76,7 @@ def compare_schedule(
     overrides: Sequence[Override],
     start: datetime,
     end: datetime,
+    local: LocalChanges | None = None,
 ) -> ScheduleComparison:
     """Compare the schedule `name` of the routes with the old tool's, in a period that its final shifts cover.
 
@@ -72,10 +88,19 @@ def compare_schedule(
     """
     if reason := _why_not_comparable(old, name, routes):
         return ScheduleComparison(schedule=name, not_compared=reason)
-    on_call = OnCall(routes.schedules, routes.people, Path())  # the folder is used only for calendars
-    on_call.set_overrides(overrides)
-    ours = on_call.turns(name, start, end)
-    unknown = {each.person: f"{each.name or each.person} (not imported)" for each in old.final_shifts or ()}
+
+    def turns(schedules: Mapping[str, Schedule], applied: Sequence[Override]) -> Sequence[Turn]:
+        on_call = OnCall(schedules, routes.people, Path())  # the folder is used only for calendars
+        on_call.set_overrides(applied)
+        return on_call.turns(name, start, end)
+
+    ours, local = turns(routes.schedules, overrides), local or LocalChanges()
+    without_change: dict[str, Sequence[Turn]] = {}
+    if removed := [each for each in local.removed_overrides if each.schedule == name]:
+        without_change[_REMOVED_OVERRIDE] = turns(routes.schedules, [*removed, *overrides])
+    if name in local.unedited:
+        without_change[_EDITED] = turns({name: local.unedited[name]}, overrides)
+    unknown = {each.person: _stranger(each) for each in old.final_shifts or ()}
     names = unknown | dict(people)
     covers = [Cover(each.starts_at, each.ends_at, (names[each.person],)) for each in old.final_shifts or ()]
     theirs = turns_of(covers, start, end, sorted({each.people[0] for each in covers}))
@@ -88,7 +113,9 @@ def compare_schedule(
         shifts=len(shifts),
         identical=sum(not found for found in shifts),
         differences=tuple(
-            each.updated({"cause": _cause(each, old, strangers, own_overrides)}) for found in shifts for each in found
+            each.updated({"cause": _local_cause(each, without_change) or _cause(each, old, strangers, own_overrides)})
+            for found in shifts
+            for each in found
         ),
     )
 
@@ -100,6 +127,19 @@ def _why_not_comparable(old: model.Schedule, name: str, routes: RoutingFile) -> 
         return "Its shifts come from a calendar, which is not read until you save the import."
     if old.final_shifts is None:
         return "The old tool did not provide its final schedule."
+    return ""
+
+
+def _stranger(shift: model.Shift) -> str:
+    return "a deleted user" if shift.name in ("", shift.person) else f"{shift.name} (not imported)"
+
+
+def _local_cause(difference: Difference, without_change: Mapping[str, Sequence[Turn]]) -> str:
+    """Return the sentence for the first local change without which other people would be on call in the period."""
+    for cause, turns in without_change.items():
+        within = turns_within(turns, difference.starts_at, difference.ends_at)
+        if any(set(each.people) != set(difference.here) for each in within):
+            return cause
     return ""
 
 

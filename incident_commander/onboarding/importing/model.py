@@ -20,6 +20,7 @@ class Finding(Value):
         problem: A sentence that says what was not converted, and what happens instead.
         advice: A sentence that says what to do about it.
         affects_paging: Whether somebody could miss a page or get a wrong one, unless the advice is followed.
+        left_out: The ID of the user, if the finding says that a user was not imported.
     """
 
     kind: Literal["person", "team", "schedule", "escalation", "rule", "heartbeat", "account"]
@@ -27,6 +28,7 @@ class Finding(Value):
     problem: str
     advice: str
     affects_paging: bool = True
+    left_out: str = ""
 
 
 class Contact(Value):

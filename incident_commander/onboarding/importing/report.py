@@ -3,12 +3,13 @@
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
+from itertools import groupby
 from zoneinfo import ZoneInfo
 
 from ...domain.base import Value
 from ...domain.texts.wording import counted
 from ...paging.schedules.wording import people_text, period_text
-from .comparison import ScheduleComparison
+from .comparison import Difference, ScheduleComparison
 from .model import Finding
 from .sources.source import COMPARED_PERIOD
 
@@ -44,12 +45,14 @@ class Proof(Value):
 
     Attributes:
         is_complete: Whether all shifts were compared and are identical.
+        differences: A sentence for each schedule and cause. `all_differences` has one for each period.
         time_zones: The zones in which `differences` state their times.
     """
 
     verdict: str
     is_complete: bool
     differences: tuple[str, ...]
+    all_differences: tuple[str, ...] = ()
     not_compared: tuple[str, ...]
     time_zones: frozenset[str]
 
@@ -86,6 +89,9 @@ class Report(Value):
             ],
             "Findings that affect paging": list(_group_lines(self.urgent)),
             "Other findings": list(_group_lines(self.other)),
+            "All differences in shifts": _bullets(
+                self.proof.all_differences if self.proof.all_differences != self.proof.differences else ()
+            ),
             "Warnings": _bullets(self.warnings),
             "Changes that need your confirmation": _bullets(self.to_confirm),
         }
@@ -99,12 +105,22 @@ def proof_of(
     tool: str, comparisons: Sequence[ScheduleComparison], zones: Mapping[str, ZoneInfo], now: datetime
 ) -> Proof:
     """Describe the comparisons. `zones` has the time zone of each schedule that was compared."""
-    differences = tuple(
-        f"{each.schedule}, {period_text(one.starts_at, one.ends_at, zones[each.schedule], now)}: "
-        f"{people_text(one.there)} in {tool}, but {people_text(one.here)} here. {one.cause}".strip()
-        for each in comparisons
-        for one in each.differences
-    )
+
+    def described(schedule: str, one: Difference) -> str:
+        period = period_text(one.starts_at, one.ends_at, zones[schedule], now)
+        return f"{period}: {people_text(one.there)} in {tool}, but {people_text(one.here)} here"
+
+    def summary(schedule: str, same: Sequence[Difference]) -> str:
+        if len(same) == 1:
+            return f"{schedule}, {described(schedule, same[0])}. {same[0].cause}".strip()
+        count = f"{schedule} differs in {len(same):,} periods. {same[0].cause}".strip()
+        return f"{count} The first is {described(schedule, same[0])}."
+
+    pairs = [(each.schedule, one) for each in comparisons for one in each.differences]
+    groups: defaultdict[tuple[str, str], list[Difference]] = defaultdict(list)
+    for schedule, one in pairs:
+        groups[schedule, one.cause].append(one)
+    differences = tuple(summary(schedule, same) for (schedule, _), same in groups.items())
     skipped = tuple(
         f"{each.schedule} was not compared. {each.not_compared}" for each in comparisons if each.not_compared
     )
@@ -117,6 +133,7 @@ def proof_of(
         verdict=verdict,
         is_complete=is_complete,
         differences=differences,
+        all_differences=tuple(summary(schedule, [one]) for schedule, one in pairs),
         not_compared=skipped,
         time_zones=frozenset(each.key for each in zones.values()),
     )
@@ -154,7 +171,8 @@ def _bullets(sentences: Iterable[str]) -> list[str]:
 
 
 def _group_lines(groups: Sequence[FindingGroup]) -> Iterator[str]:
-    for group in groups:
-        yield group.title
-        yield from _bullets(f"{', '.join(each.subjects)}: {each.text}" for each in group.problems)
-        yield f"  What to do: {group.advice}"
+    for title, same in groupby(groups, key=lambda each: each.title):
+        yield title
+        for group in same:
+            yield from _bullets(f"{', '.join(each.subjects)}: {each.text}" for each in group.problems)
+            yield f"  What to do: {group.advice}"

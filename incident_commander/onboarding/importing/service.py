@@ -3,7 +3,7 @@
 An import has three steps: `read_organisation`, which alone sees the API key, `Importer.preview` and `Importer.save`.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from zoneinfo import ZoneInfo
@@ -13,25 +13,26 @@ from pydantic import Field
 from ...domain.base import JsonObject, Value
 from ...domain.override import Override
 from ...domain.texts.messages import as_sentence
-from ...ingest.opsgenie.definitions import definition_of
-from ...ingest.opsgenie.imported_heartbeats import heartbeats_by_name
 from ...paging.on_call.changes import require_confirmation
 from ...paging.on_call.stored_overrides import stored_overrides
 from ...paging.on_call.threads import computed
-from ...paging.routes.documents import routes_of, with_urls
+from ...paging.routes.documents import Document, routes_of, with_urls
+from ...paging.schedules.model import Schedule
 from ...store.encrypted import EncryptedValues
 from ..routes_editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
 from ..routes_review import Review
 from .client import ImportFailed, connected
-from .comparison import compare_schedule
+from .comparison import LocalChanges, compare_schedule
 from .conversion.heartbeats import plan_heartbeats
+from .conversion.memory import Memory
 from .conversion.merging import ORIGIN
 from .conversion.overrides import plan_overrides
 from .conversion.people import INVITE_THEM
 from .conversion.plan import ImportPlan, plan_import
+from .conversion.schedules import is_imported
 from .model import Organisation
 from .report import Proof, Report, grouped, proof_of
-from .sources.source import ReportProgress, Source
+from .sources.source import ProgressWithWaits, ReportProgress, Source
 from .stored import Imported, LastImport, last_import, read_imported
 
 MAX_KEY_CHARACTERS = 1000
@@ -64,8 +65,9 @@ async def read_organisation(
     """Read an organisation from an address, or else from a region of the tool. Raises ImportFailed."""
     if not 1 <= len(key.strip()) <= MAX_KEY_CHARACTERS:
         raise ImportFailed(f"enter an API key of at most {MAX_KEY_CHARACTERS:,} characters")
-    async with connected(source.title, api_address(source, region, address), source.headers(key.strip())) as client:
-        return await source.read(client, now, report)
+    progress, headers = ProgressWithWaits(report, source.title), source.headers(key.strip())
+    async with connected(source.title, api_address(source, region, address), headers, progress.waiting) as client:
+        return await source.read(client, now, progress.report)
 
 
 def api_address(source: Source, region: str, address: str) -> str:
@@ -99,24 +101,27 @@ class Importer:
         async with database.read() as unit:
             accounts = [each.name for each in await unit.accounts.all()]
             before, stored = await read_imported(unit, now), await stored_overrides(unit)
-            pinged = (definition_of(each) for same in (await heartbeats_by_name(unit)).values() for each in same)
-        plan = await computed(lambda: plan_import(organisation, current.routes, now, accounts))
+        memory = before.memories.get(tool, Memory())
+        own = (each for each in stored if not is_imported(each) and each.ends_at > now)
+        in_overrides = {name for each in own for name in (each.person, each.schedule)}
+        plan = await computed(lambda: plan_import(organisation, current.routes, now, accounts, memory, in_overrides))
         invited = _link_accounts(plan, accounts) if invite else ()
-        overrides = plan_overrides(tool, plan, stored, now)
-        active = {each.name for each in pinged if each and each.enabled}
-        heartbeats = plan_heartbeats(organisation, before.heartbeats, active)
-        after = Imported(overrides=overrides.overrides, heartbeats=heartbeats.heartbeats)
+        overrides = plan_overrides(tool, plan, stored, memory.overrides, now)
+        heartbeats = plan_heartbeats(organisation, before.heartbeats, before.active)
+        override_ids = frozenset(each.id for each in (*overrides.overrides, *overrides.removed_here))
+        memories = before.memories | {tool: plan.memory.updated({"overrides": override_ids})}
+        after = Imported(overrides=overrides.overrides, heartbeats=heartbeats.heartbeats, memories=memories)
         effect = await self.editor.review(plan.routes, imported=after)
         converted = (each for each in plan.findings if not (invite and each.advice == INVITE_THEM))
         findings = (*converted, *overrides.findings, *heartbeats.findings)
-        overwrites = (*plan.overwrites, *overrides.overwrites, *heartbeats.overwrites) if effect.changes else ()
+        overwrites = plan.overwrites if effect.changes else ()
         read_only = [as_sentence(HAS_ROUTES_FILE)] if current.source == "file" else []
         report = Report(
             tool=tool,
             read_at=now,
             counts=_counts(organisation, plan, after),
             changes=effect.sentences,
-            proof=await computed(lambda: _proof(organisation, plan, after.among(stored, now))),
+            proof=await computed(lambda: _proof(organisation, plan, after.among(stored, now), overrides.removed_here)),
             urgent=grouped(each for each in findings if each.affects_paging),
             other=grouped(each for each in findings if not each.affects_paging),
             to_confirm=(*overwrites, *effect.risks, *effect.side_effects),
@@ -167,7 +172,7 @@ class Importer:
 def _link_accounts(plan: ImportPlan, accounts: Sequence[str]) -> tuple[str, ...]:
     """Give each imported person without an account one with their name. A name that is in use is never linked."""
     people, taken = plan.routes["people"], {each.casefold() for each in accounts}
-    names = dict.fromkeys(plan.people.values())
+    names = dict.fromkeys(name for name in plan.people.values() if name in people)
     invited = tuple(name for name in names if not people[name].get("account") and name.casefold() not in taken)
     for name in invited:
         people[name]["account"] = name
@@ -175,28 +180,36 @@ def _link_accounts(plan: ImportPlan, accounts: Sequence[str]) -> tuple[str, ...]
 
 
 def _counts(organisation: Organisation, plan: ImportPlan, after: Imported) -> dict[str, int]:
-    origins = [each.get(ORIGIN, "") for each in plan.routes.get("teams", {}).values()]
+    """Count what is saved, including the backups, the teams of steps and the last route that the import adds."""
+
+    def imported(entries: Iterable[Document]) -> int:
+        return sum(each.get(ORIGIN, "").startswith(f"{organisation.tool} ") for each in entries)
+
     schedules = set(plan.schedules.values())
     return {
-        "People": len(set(plan.people.values())),
-        "Teams": sum(each.startswith(f"{organisation.tool} team ") for each in origins),
-        "Schedules": len(schedules),
-        "Routes": sum(each.get(ORIGIN) == organisation.tool for each in plan.routes["routes"]),
+        "People": len(plan.routes["people"].keys() & plan.people.values()),
+        "Teams": imported(plan.routes.get("teams", {}).values()),
+        "Schedules": imported(plan.routes.get("schedules", {}).values()),
+        "Routes": imported(plan.routes["routes"]),
         "Overrides": sum(each.schedule in schedules for each in after.overrides),
         "Heartbeats": sum(each.tool == organisation.tool for each in after.heartbeats.values()),
     }
 
 
-def _proof(organisation: Organisation, plan: ImportPlan, overrides: Sequence[Override]) -> Proof:
+def _proof(
+    organisation: Organisation, plan: ImportPlan, overrides: Sequence[Override], removed: Sequence[Override]
+) -> Proof:
     def as_url(url: str, key: str) -> str:  # a calendar's placeholder is not valid as it is
         return "https://saved.invalid/" if key.startswith("schedules.") else url
 
     routes = routes_of(with_urls(plan.routes, as_url))
     start, end = organisation.compared_from, organisation.compared_until
+    unedited = {name: Schedule.model_validate(each) for name, each in plan.unedited.items() if "layers" in each}
+    local = LocalChanges(unedited, removed)
     comparisons = [
-        compare_schedule(old, plan.schedules.get(old.id, ""), plan.people, routes, overrides, start, end).updated(
-            {"schedule": plan.schedules.get(old.id, old.name)}
-        )
+        compare_schedule(
+            old, plan.schedules.get(old.id, ""), plan.people, routes, overrides, start, end, local
+        ).updated({"schedule": plan.schedules.get(old.id, old.name)})
         for old in organisation.schedules
     ]
     zones = {name: ZoneInfo(each.time_zone or "UTC") for name, each in routes.schedules.items()}

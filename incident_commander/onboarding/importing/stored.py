@@ -3,16 +3,27 @@
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 
+from pydantic import Field, TypeAdapter
+
 from ...domain.base import Value
 from ...domain.override import Override
 from ...domain.texts.wording import counted
-from ...ingest.opsgenie.imported_heartbeats import ImportedHeartbeat, imported_heartbeats, store_imported_heartbeats
+from ...ingest.opsgenie.definitions import definition_of
+from ...ingest.opsgenie.imported_heartbeats import (
+    ImportedHeartbeat,
+    heartbeats_by_name,
+    imported_heartbeats,
+    store_imported_heartbeats,
+)
 from ...paging.on_call.stored_overrides import store_overrides, stored_overrides
 from ...store import Database, Unit
 from ...store.encrypted import EncryptedValues
+from .conversion.memory import Memory
 from .conversion.schedules import is_imported
 
 _LAST_IMPORT = "last import"
+_MEMORIES = "import memories"
+_BY_TOOL = TypeAdapter(dict[str, Memory])
 
 
 class LastImport(Value):
@@ -30,11 +41,19 @@ class LastImport(Value):
 
 
 class Imported(Value):
-    """Everything that imports have stored besides the routes. `overrides` has only those that have not ended."""
+    """Everything that imports have stored besides the routes.
+
+    Attributes:
+        overrides: The imported overrides that have not ended.
+        memories: What the last import from each tool produced.
+        active: The names of the heartbeats that are monitored here. No import or undo changes them.
+    """
 
     overrides: tuple[Override, ...] = ()
     heartbeats: dict[str, ImportedHeartbeat] = {}
     last: LastImport | None = None
+    memories: dict[str, Memory] = Field(default={}, exclude_if=lambda memories: not memories)
+    active: frozenset[str] = Field(default=frozenset(), exclude=True)
 
     def among(self, stored: Sequence[Override], now: datetime) -> list[Override]:
         """Return all overrides, with these as the imported ones. Those that people added take precedence."""
@@ -48,7 +67,10 @@ class Imported(Value):
         overrides = list(_changes("imported override", old, new))
         if not overrides and list(old) != list(new):
             overrides = ["changed: the order of imported overrides"]
-        return [*overrides, *_changes("imported heartbeat", before.heartbeats, self.heartbeats)]
+        kept = before.active & (before.heartbeats.keys() - self.heartbeats.keys())
+        paused = {name: each for name, each in before.heartbeats.items() if name not in kept}
+        resumed = [f"kept: {counted(len(kept), 'resumed heartbeat')}"] if kept else []
+        return [*overrides, *_changes("imported heartbeat", paused, self.heartbeats), *resumed]
 
 
 class Undo(Value):
@@ -68,7 +90,14 @@ class Undo(Value):
 async def read_imported(unit: Unit, now: datetime) -> Imported:
     """Return what imports have stored."""
     overrides = tuple(each for each in await stored_overrides(unit) if is_imported(each) and each.ends_at > now)
-    return Imported(overrides=overrides, heartbeats=await imported_heartbeats(unit), last=await last_import(unit))
+    pinged = (definition_of(each) for same in (await heartbeats_by_name(unit)).values() for each in same)
+    return Imported(
+        overrides=overrides,
+        heartbeats=await imported_heartbeats(unit),
+        last=await last_import(unit),
+        memories=_BY_TOOL.validate_json(await unit.values.document(_MEMORIES) or "{}"),
+        active=frozenset(each.name for each in pinged if each and each.enabled),
+    )
 
 
 async def last_import(unit: Unit) -> LastImport | None:
@@ -81,6 +110,7 @@ async def write_imported(unit: Unit, imported: Imported, now: datetime) -> None:
     """Replace what imports have stored. Overrides that people added and heartbeats that they resumed are kept."""
     await store_overrides(unit, imported.among(await stored_overrides(unit), now), now)
     await store_imported_heartbeats(unit, imported.heartbeats)
+    await unit.values.put_document(_MEMORIES, _BY_TOOL.dump_json(imported.memories).decode())
     if imported.last is None:
         await unit.values.delete(_LAST_IMPORT)
     else:

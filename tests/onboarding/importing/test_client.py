@@ -59,7 +59,7 @@ async def test_a_request_is_repeated_after_a_passing_failure(once):
     ("reply", "message"),
     [
         (Reply({}, 429, {"Retry-After": "3600"}), "rate limit of Opsgenie was reached"),
-        (Reply({"data": []}, breaks=True), "the connection to 127.0.0.1 failed"),
+        (Reply({"data": []}, breaks=True), "the connection to Opsgenie broke during the import"),
         (Reply({}, 500), "with status 500"),
         (Reply({"data": 7}), "an unexpected value for data"),
     ],

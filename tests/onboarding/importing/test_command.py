@@ -39,11 +39,25 @@ def test_an_import_is_saved_only_on_request_and_can_be_undone(api):
     assert "person Person 0" in run(api)[1]
 
 
-def test_overwriting_needs_a_confirmation(api):
+def test_a_change_in_who_is_on_call_now_needs_a_confirmation(api):
     run(api, "--save", "--yes")
-    api.paths = pagerduty(time_zone="Asia/Tokyo").paths
+    served = api.paths["/schedules/S1"]
+
+    def rotated(*request):
+        answer = served(*request)
+        for layer in answer["schedule"]["schedule_layers"]:
+            layer["users"] = [*layer["users"][1:], layer["users"][0]]
+        return answer
+
+    api.paths["/schedules/S1"] = rotated
     code, output = run(api, "--save")
     assert (code, "Changes that need your confirmation" in output, "with --yes" in output) == (2, True, True)
+
+
+def test_a_wait_for_the_rate_limit_is_shown_without_a_terminal(api, monkeypatch):
+    monkeypatch.setattr("incident_commander.onboarding.importing.client.MAX_RATE_LIMIT_WAIT_SECONDS", 1)
+    api.paths["/services"] = Reply({}, 429, {"Retry-After": "1"})
+    assert run(api)[1].count("Waiting for the rate limit of PagerDuty\n") == 1
 
 
 def test_a_missing_key_a_wrong_key_and_a_rate_limit_are_explained(api):

@@ -177,8 +177,10 @@ async def test_a_thousand_people_take_few_requests_and_missing_phone_numbers_are
 
 async def test_a_wrong_key_and_a_refused_list_fail_clearly():
     api = GrafanaOnCall()
-    with pytest.raises(ImportFailed, match="did not accept the API key"):
+    with pytest.raises(ImportFailed, match="did not accept the API key; check the key"):
         await api.read(NOW, key="wrong")
+    with pytest.raises(ImportFailed, match="service account tokens, which begin with glsa_"):
+        await api.read(NOW, key="glsa_wrong")
     api.refused = {"routes": 403}
     with pytest.raises(ImportFailed, match="refused to return /oncall/api/v1/routes"):
         await api.read(NOW)

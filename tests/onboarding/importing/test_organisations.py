@@ -103,6 +103,16 @@ def test_every_shift_is_identical_or_its_difference_is_reported(moved):
     assert not unreported
 
 
+def test_importing_again_changes_nothing_and_keeps_an_own_route_at_any_place(moved):
+    first = moved.plan.routes
+    own = {"services": ["db"], "notify": [next(iter(first["people"]))]}
+    for place in (0, len(first["routes"]) // 2, -1):
+        edited = first | {"routes": [*first["routes"][:place], own, *first["routes"][place:]]}
+        again = plan_import(moved.organisation, edited, DESIGN_TIME, memory=moved.plan.memory)
+        assert (again.routes, again.overwrites) == (edited, ())
+        assert not [each for each in again.findings if "your change is kept" in each.problem]
+
+
 async def test_example_alerts_page_everybody_whom_the_old_tool_pages_first(moved, tmp_path):
     missed, exact = [], 0
     for number, page in enumerate(moved.mock.expected_pages):

@@ -3,6 +3,7 @@
 import copy
 import json
 from datetime import UTC, datetime, timedelta
+from unittest.mock import ANY
 
 import pytest
 
@@ -62,15 +63,16 @@ def test_an_escalation_becomes_steps_with_their_own_waits():
     plan = plan_import(organisation(), None, NOW)
 
     assert plan.routes["routes"][0] == {
-        "imported_from": "Opsgenie",
+        "imported_from": ANY,
+        "name": "Shop",
         "matchers": ['team="shop"'],
         "notify": ["Primary"],
-        "then": ["Primary backup", "Shop and Cy"],
+        "then": ["Primary backup", "Shop step 3"],
         "take_within_minutes": [5, 15, 30],
         "repeat": 2,
     }
-    assert plan.routes["teams"]["Shop and Cy"]["members"] == ["Shop", "Cy"]
-    assert plan.routes["schedules"]["Primary backup"] == {"backup_of": "Primary"}
+    assert plan.routes["teams"]["Shop step 3"]["members"] == ["Shop", "Cy"]
+    assert plan.routes["schedules"]["Primary backup"]["backup_of"] == "Primary"
     assert "was deleted" in problems(plan)
     assert "Alerts that match no other route page Primary." in problems(plan)
     assert plan.overwrites == ()
@@ -85,7 +87,7 @@ def test_an_alert_that_names_no_team_pages_the_first_step_of_every_escalation():
     plan = plan_import(organisation(people=people, escalations=escalations, rules=rules), None, NOW)
 
     last = plan.routes["routes"][-1]
-    assert (last["notify"], last["then"]) == ([each.name for each in people[:10]], ["p10 and p11"])
+    assert (last["notify"], last["then"]) == ([each.name for each in people[:10]], ["All other alerts step 2"])
     assert [each.affects_paging for each in plan.findings if each.subject == "All other alerts"] == [True]
 
 
@@ -153,8 +155,7 @@ def test_existing_entries_are_kept_and_the_plan_says_which_route_loses_alerts():
     assert plan.routes["schedules"]["primary"] == current["schedules"]["primary"]
     assert [each["notify"] for each in plan.routes["routes"]] == [["primary"], ["Primary schedule"], ["a.lopez"]]
     assert plan.overwrites == (
-        "Route 2 (all other alerts), which notifies a.lopez, "
-        "would no longer get the alerts that match an imported route.",
+        "Route 2 (all other alerts), which notifies a.lopez, would no longer get the alerts that match the route Shop.",
     )
 
 
@@ -172,7 +173,7 @@ def test_importing_again_changes_nothing_even_after_renames_on_either_side(curre
         assert (again.routes, again.overwrites) == (routes, ())
 
 
-def test_local_edits_are_replaced_only_with_a_sentence_for_each():
+def test_without_a_memory_of_the_last_import_each_difference_needs_a_confirmation():
     first = plan_import(organisation(), None, NOW).routes
     edited = copy.deepcopy(first)
     edited["routes"][0]["repeat"] = 9
@@ -181,7 +182,7 @@ def test_local_edits_are_replaced_only_with_a_sentence_for_each():
     again = plan_import(organisation(), edited, NOW)
 
     assert again.routes == first
-    assert [" ".join(each.split()[:2]) for each in again.overwrites] == ["The schedule", "The members", "Route 1"]
+    assert [each.split()[4] for each in again.overwrites] == ["schedule", "team", "route"]
 
 
 def test_an_organisation_without_people_is_refused():

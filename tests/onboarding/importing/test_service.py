@@ -77,23 +77,21 @@ async def move(tmp_path):
 
 async def test_a_preview_proves_the_shifts_and_changes_nothing(move):
     before, report = await move.state(), (await move.preview()).report
-    assert report.counts == {"People": 4, "Teams": 1, "Schedules": 1, "Routes": 1, "Overrides": 0, "Heartbeats": 1}
+    assert report.counts == {"People": 4, "Teams": 1, "Schedules": 2, "Routes": 2, "Overrides": 0, "Heartbeats": 1}
     assert report.proof.is_complete
     assert report.proof.verdict.endswith("shifts of the next 90 days are identical.")
     assert "/v2/heartbeats/backup/ping" in report.text()
     assert await move.state() == before
 
 
-async def test_each_difference_is_reported_and_the_page_shortens_long_lists(move):
+async def test_similar_differences_are_summarised_and_the_full_report_lists_each(move):
     move.set_overrides(*range(2, 88, 2))  # the mock's final schedule does not have them
     report = (await move.preview()).report
     assert "different" in report.proof.verdict
-    assert "in Opsgenie, but Person 3 here." in report.proof.differences[0]
-    with patch("incident_commander.views.on_call.imports.MAX_LISTED", 3):
-        assert report_view(report).differences[3:] == [
-            f"The full report lists {len(report.proof.differences) - 3} more."
-        ]
-    assert all(each in report.text() for each in report.proof.differences)
+    (summary,) = report_view(report).differences
+    assert summary.startswith(f"{SCHEDULE} differs in {len(report.proof.all_differences)} periods.")
+    assert summary.endswith("in Opsgenie, but Person 3 here.")
+    assert all(each in report.text() for each in report.proof.all_differences)
 
 
 async def test_importing_again_changes_nothing_and_the_report_is_kept(move):
@@ -113,10 +111,8 @@ async def test_an_undo_restores_the_earlier_import_and_keeps_what_people_added(m
     move.set_overrides(5, 7)
     move.organisation = move.organisation.updated({"heartbeats": ()})
     proposal = await move.preview()
-    assert [each.split(" would be")[0] for each in proposal.report.to_confirm[:2]] == [
-        "This imported override",
-        "The imported heartbeat backup",
-    ]
+    assert "Removed: 1 imported heartbeat." in proposal.report.changes
+    assert not [each for each in proposal.report.to_confirm if "imported" in each]
     with pytest.raises(Unconfirmed):
         await move.importer.save("Ada", proposal, ())
     await move.save()
@@ -128,6 +124,38 @@ async def test_an_undo_restores_the_earlier_import_and_keeps_what_people_added(m
     assert (document, overrides[:-1], overrides[-1].id, last) == (first_routes, first_overrides, own.id, first_import)
     await move.undo()
     assert await move.state() == (None, overrides[-1:], empty[2])
+
+
+async def test_local_changes_stay_explain_their_differences_and_are_still_known_after_an_undo(move):
+    move.set_overrides(3, 5)
+    await move.save()
+    await move.page.team.commander.overrides.remove("Ben", (await move.state())[1][0].id)
+    current = await move.page.editor.current()
+    current.routes["schedules"][SCHEDULE]["layers"][0]["people"][0] = "Person 3"
+    await move.page.editor.replace("Ben", current.revision, current.routes, confirm=True)
+    report = (await move.preview()).report
+    assert (report.changes, report.to_confirm) == ((), ())
+    assert "The schedule was edited in Incident Commander." in report.text()
+
+    unchanged, (schedule,) = move.organisation, move.organisation.schedules
+    move.organisation = unchanged.updated({"schedules": (schedule.updated({"time_zone": "Asia/Tokyo"}),)})
+    report = await move.save()
+    assert report.to_confirm[0].startswith(f"Your edit of the schedule {SCHEDULE} would be lost")
+    assert len((await move.state())[1]) == 1
+    await move.undo()
+    move.organisation = unchanged
+    assert (await move.preview()).report.changes == ()
+
+
+async def test_a_removed_override_is_given_as_the_cause_of_its_difference(move):
+    move.set_overrides(3)
+    (schedule,) = move.organisation.schedules
+    (period,) = schedule.overrides
+    shift = model.Shift(person="u3", starts_at=period.starts_at, ends_at=period.ends_at)
+    move.organisation = move.organisation.updated({"schedules": (schedule.updated({"final_shifts": (shift,)}),)})
+    await move.save()
+    await move.page.team.commander.overrides.remove("Ben", (await move.state())[1][0].id)
+    assert "An imported override was removed in Incident Commander." in (await move.preview()).report.text()
 
 
 async def test_a_failure_in_the_transaction_changes_nothing(move):
@@ -187,6 +215,8 @@ async def test_a_heartbeat_is_paused_until_it_is_resumed_and_then_alerts_its_tea
     criteria = RouteCriteria.of(missed_alert(heartbeat, utc_now()))
     assert move.page.routing.route_for(criteria, utc_now()).notify == (SCHEDULE,)
     assert (await move.save()).changes == ()
+    effects = (await move.page.editor.review_undo()).sentences
+    assert [each for each in effects if "heartbeat" in each] == ["Kept: 1 resumed heartbeat."]
     await move.undo()
     pinged = await move.ping()
     assert (pinged["enabled"], pinged["interval"]) == (True, 90)

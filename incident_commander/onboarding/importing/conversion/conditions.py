@@ -22,9 +22,9 @@ def expressible(rule: Rule) -> Rule:
     windows = rule.windows
     if not all(map(_is_valid_window, windows)):
         windows = ()
-        unknown.append("its time restriction")
+        unknown.append("time restriction")
     if rule.severities == ():
-        unknown.append("its priorities")
+        unknown.append("priorities")
     changes = {"conditions": tuple(kept), "unknown_conditions": tuple(unknown), "windows": windows}
     return rule.updated({**changes, "scope": (), "severities": rule.severities or None})
 

@@ -8,8 +8,9 @@ from itertools import pairwise
 
 from ....paging.routes.documents import Document
 from ....paging.routes.routing_file import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES
+from ...routes_editor import LONGEST_NAME
 from ..model import Escalation, Finding, Target
-from .merging import Merge
+from .merging import Merge, readable
 from .targets import Targets
 
 MAX_ESCALATIONS_AT_ONCE = 10
@@ -24,11 +25,14 @@ class Timeline:
 
     Attributes:
         steps: The targets by the minutes since the alert, in order. The first step is at 0.
+        id, name: Those of the escalation. They are empty if the timeline combines several.
     """
 
     steps: Mapping[float, tuple[Target, ...]] = field(default_factory=dict)
     repeats: int = 0
     repeats_after_minutes: float | None = None
+    id: str = ""
+    name: str = ""
 
 
 def combined(timelines: Iterable[Timeline]) -> Timeline:
@@ -86,16 +90,26 @@ def timeline_of(merge: Merge, escalation: Escalation, targets: Targets) -> Timel
         report("A wait of more than 24 hours was shortened to 24 hours.", affects_paging=False)
     repeats = max(escalation.repeats, 0)
     repeats_after = escalation.repeats_after / _MINUTE if repeats and escalation.repeats_after is not None else None
-    return Timeline(dict(zip(times, map(tuple, steps.values()), strict=True)), repeats, repeats_after)
+    timed = dict(zip(times, map(tuple, steps.values()), strict=True))
+    return Timeline(timed, repeats, repeats_after, escalation.id, escalation.name)
 
 
-def steps_of(timeline: Timeline, targets: Targets) -> Document:
-    """Return the keys of a route that say who is paged, and when."""
+def steps_of(timeline: Timeline, targets: Targets, route_id: str, route_name: str) -> Document:
+    """Return the keys of a route that say who is paged, and when.
+
+    The team of a step is named after its escalation, or after the route if that combines several escalations.
+    """
+
+    def one_name(number: int, step: Sequence[Target]) -> str:
+        suffix = f" step {number}"
+        title = readable(timeline.name or route_name)[: LONGEST_NAME - len(suffix)]
+        return targets.one_name(step, f"{timeline.id or route_id} {number}", title + suffix)
+
     if not timeline.steps:
         return {"notify": []}
     first, *later = timeline.steps.values()
     if any(each.kind in ("schedule", "next_on_call") for each in first):
-        notify = [targets.one_name(first)]  # in a team, a schedule with a gap needs no stand-in if others are paged
+        notify = [one_name(1, first)]  # in a team, a schedule with a gap needs no stand-in if others are paged
     else:
         notify = list(dict.fromkeys(name for each in first for name in targets.names(each)))
     waits = [end - start for start, end in pairwise(timeline.steps)]
@@ -106,7 +120,7 @@ def steps_of(timeline: Timeline, targets: Targets) -> Document:
     waits = [min(max(round(each, 2), MIN_WAIT_MINUTES), MAX_WAIT_MINUTES) for each in waits]
     return {
         "notify": notify,
-        "then": [targets.one_name(step) for step in later],
+        "then": [one_name(number, step) for number, step in enumerate(later, 2)],
         "take_within_minutes": waits if len(set(waits)) > 1 else waits[0],
         "repeat": timeline.repeats,
     }

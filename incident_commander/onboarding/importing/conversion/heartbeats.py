@@ -27,7 +27,6 @@ class HeartbeatPlan:
 
     heartbeats: dict[str, ImportedHeartbeat]
     findings: list[Finding] = field(default_factory=list)
-    overwrites: list[str] = field(default_factory=list)
 
     def note(self, name: str, problem: str, advice: str, *, affects_paging: bool = True) -> None:
         self.findings.append(
@@ -56,11 +55,13 @@ def plan_heartbeats(
             advice = "To change it, use PATCH /v2/heartbeats/NAME with the API key of its job."
             plan.note(name, problem, advice, affects_paging=False)
     plan.heartbeats |= own
-    plan.overwrites += (
-        f"The imported heartbeat {name} would be {'changed' if name in own else 'removed'}, as it was in {tool}."
-        for name, each in earlier.items()
-        if plan.heartbeats.get(name) != each and name not in active
-    )
+    for name in sorted(earlier.keys() - plan.heartbeats.keys()):
+        if name in active:
+            problem = f"This heartbeat no longer exists in {tool}. It stays active here, because it was resumed."
+            plan.note(name, problem, "If its job no longer runs, delete it with DELETE /v2/heartbeats/NAME.")
+        else:
+            problem = f"This paused heartbeat no longer exists in {tool}, so it is removed here too."
+            plan.note(name, problem, "Nothing, if that is intended.", affects_paging=False)
     return plan
 
 

@@ -1,7 +1,7 @@
 """Merges the overrides of an import with those of earlier imports, within the limit on overrides."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from datetime import datetime
 from typing import NamedTuple
 
@@ -15,28 +15,37 @@ from .schedules import is_imported
 
 
 class OverridePlan(NamedTuple):
-    """All imported overrides after an import, and what to report about them."""
+    """All imported overrides after an import, and what to report about them.
+
+    Attributes:
+        removed_here: The overrides that the old tool still has, and that stay removed.
+    """
 
     overrides: tuple[Override, ...]
     findings: list[Finding]
-    overwrites: list[str]
+    removed_here: tuple[Override, ...]
 
 
-def plan_overrides(tool: str, plan: ImportPlan, stored: Sequence[Override], now: datetime) -> OverridePlan:
-    """Replace the overrides from the same tool. If there are too many, those that begin first are imported."""
+def plan_overrides(
+    tool: str, plan: ImportPlan, stored: Sequence[Override], last_ids: Collection[str], now: datetime
+) -> OverridePlan:
+    """Replace the overrides from the same tool. If there are too many, those that begin first are imported.
+
+    Args:
+        last_ids: The overrides of the last import. Those that have been removed since then are not added again.
+    """
     schedules = plan.routes.get("schedules", {})
     others = {name for name, each in schedules.items() if not each.get(ORIGIN, "").startswith(f"{tool} ")}
     others -= set(plan.schedules.values())
     earlier = [each for each in stored if is_imported(each) and each.ends_at > now]
     kept = [each for each in earlier if each.schedule in others]
     room = room_for_overrides([*kept, *(each for each in stored if not is_imported(each))], now)
-    left_out = sorted(plan.overrides, key=lambda each: each.starts_at)[room:]
+    removed_ids, people = set(last_ids) - {each.id for each in earlier}, plan.routes["people"]
+    removed_ids |= {each.id for each in plan.overrides if each.schedule not in schedules or each.person not in people}
+    wanted = [each for each in plan.overrides if each.id not in removed_ids]
+    left_out = sorted(wanted, key=lambda each: each.starts_at)[room:]
     left_out_ids = {each.id for each in left_out}
-    overrides = (*kept, *(each for each in plan.overrides if each.id not in left_out_ids))
-    remaining = {each.id for each in overrides}
-    overwrites = [
-        f"This imported override would be removed: {each.summary}." for each in earlier if each.id not in remaining
-    ]
+    overrides = (*kept, *(each for each in wanted if each.id not in left_out_ids))
     findings = [
         Finding(
             kind="schedule",
@@ -46,4 +55,4 @@ def plan_overrides(tool: str, plan: ImportPlan, stored: Sequence[Override], now:
         )
         for schedule, number in Counter(each.schedule for each in left_out).items()
     ]
-    return OverridePlan(overrides, findings, overwrites)
+    return OverridePlan(overrides, findings, tuple(each for each in plan.overrides if each.id in removed_ids))

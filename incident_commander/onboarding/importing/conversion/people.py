@@ -70,7 +70,8 @@ def merge_people(merge: Merge, people: Sequence[Person], accounts: Sequence[str]
         else:
             aliases = [each for each in _aliases(person) if folded(each) not in taken]
             _add(merge, person, name, aliases, remarks)
-        if not set(map(folded, _logins(person))) <= set(map(folded, names_of(name, section[name]))):
+        merge.follow_rename("people", merge.origin("person", person.id), name, person.name)
+        if name in section and not set(map(folded, _logins(person))) <= set(map(folded, names_of(name, section[name]))):
             remarks["aliases"].append(name)
     merge.findings += (_finding(merge.tool, key, remarks[key]) for key in _REMARKS if remarks[key])
     return names
@@ -83,8 +84,11 @@ def _new_name(merge: Merge, person: Person) -> str:
 
 def _add(merge: Merge, person: Person, name: str, aliases: list[str], remarks: _Remarks) -> None:
     entry = {"names": aliases, "link_by_name": False, ORIGIN: merge.origin("person", person.id)}
-    merge.section("people")[name] = entry | _contacts(person, name, remarks)
-    remarks["new"].append(name)
+    own: _Remarks = defaultdict(list, new=[name])
+    if not merge.put("people", name, entry | _contacts(person, name, own)):
+        return
+    for remark, names in own.items():
+        remarks[remark] += names
     if name != readable(person.name):
         problem = f"This person is called {name} here, because their name is already in use or is not valid."
         advice = "Check that they are not listed twice on the People tab of the On call page."
@@ -94,16 +98,20 @@ def _add(merge: Merge, person: Person, name: str, aliases: list[str], remarks: _
 
 
 def _update(merge: Merge, person: Person, name: str, remarks: _Remarks) -> None:
-    """Remember where an existing person came from. They keep their channels, their other names and their account."""
-    entry = merge.section("people")[name]
+    """Merge the contacts of an imported person. Anybody else keeps theirs. Other names and accounts never change."""
+    entry, origin = merge.section("people")[name], merge.origin("person", person.id)
     if ORIGIN not in entry or entry[ORIGIN].startswith(merge.origin("person", "")):
-        entry[ORIGIN] = merge.origin("person", person.id)
-    if not (entry.get("notify") or entry.get("then") or entry.get("account")):
+        entry[ORIGIN] = origin
+    merge.claim(name, origin)
+    contacts = _contacts(person, name, defaultdict(list))
+    if entry.get(ORIGIN) == origin and merge.versions.knows(origin):
+        merge.put("people", name, entry | contacts)
+    elif not (entry.get("notify") or entry.get("then") or entry.get("account")):
         entry.update(_contacts(person, name, remarks))
+        merge.versions.remember(origin, merge.comparable("people", entry))
         if entry["notify"]:
             merge.overwrites.append(f"{name} has no channel, and would get their contacts from {merge.tool}.")
-        return
-    if not addresses_of(_contacts(person, name, defaultdict(list))) <= addresses_of(entry):
+    elif not addresses_of(contacts) <= addresses_of(entry):
         remarks["kept"].append(name)
 
 

@@ -1,6 +1,6 @@
 """Merges an organisation from another on-call tool into the routes. Nothing is saved, fetched or sent."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -9,12 +9,15 @@ from ....paging.routes.documents import PLACEHOLDER, Document, document_of, rout
 from ....paging.routes.routing_file import RoutingError
 from ..model import Finding, Organisation, Target
 from .escalations import Timeline, steps_of
-from .merging import Merge
+from .leftovers import settle_leftovers
+from .memory import Memory
+from .merging import ORIGIN, Merge
 from .people import merge_people
 from .route_order import merge_routes
 from .rules import Rules
 from .targets import Targets
 
+_LAST_ROUTE = "All other alerts"
 _HIDDEN_URL = "https://saved.invalid/"
 """What precedes a placeholder while a document is validated, because a calendar's address must be a URL."""
 
@@ -27,7 +30,10 @@ class ImportPlan:
         routes: The merged and valid routes. The placeholders of the present routes are unchanged.
         findings: Everything that could not be read or converted exactly.
         people: The name of each person in `routes`, by their ID in the old tool. `schedules` is the same for schedules.
-        overwrites: A sentence for each existing entry that would be changed or removed, or that would lose alerts.
+            Both include the entries that were removed here, and that are therefore not in `routes`.
+        overwrites: A sentence for each local change that would be lost, and each own route that would get other alerts.
+        unedited: The old tool's version of each schedule whose local edit is kept.
+        memory: What the next import needs to know about this one, apart from its overrides.
     """
 
     routes: Document
@@ -36,38 +42,57 @@ class ImportPlan:
     people: Mapping[str, str]
     schedules: Mapping[str, str]
     overwrites: tuple[str, ...]
+    unedited: Mapping[str, Document]
+    memory: Memory
 
 
 def plan_import(
-    organisation: Organisation, current: Document | None, now: datetime, accounts: Sequence[str] = ()
+    organisation: Organisation,
+    current: Document | None,
+    now: datetime,
+    accounts: Sequence[str] = (),
+    memory: Memory | None = None,
+    in_overrides: Collection[str] = (),
 ) -> ImportPlan:
     """Return the routes with the organisation merged into them, and what to report about that.
 
     Args:
         current: The editor's document, with placeholders for URLs. It is not changed.
         accounts: The names of the accounts, so that no imported person is mistaken for the owner of one.
+        memory: What the last import from this tool produced.
+        in_overrides: The people and schedules in the overrides that were added here. They are never removed.
 
     Raises:
         RoutingError: The organisation has nobody who could be paged.
     """
     if not organisation.people:
         raise RoutingError(f"{organisation.tool} returned no users; check that the API key may read them")
-    merge = Merge(organisation.tool, _validated(current) if current else {}, accounts)
+    merge = Merge(organisation.tool, _validated(current) if current else {}, accounts, memory or Memory())
+    imported_before = {each.get(ORIGIN) for each in merge.section("people").values()}
     people = merge_people(merge, list({each.id: each for each in organisation.people}.values()), accounts)
     targets = Targets(merge, organisation, people, now)
     rules = Rules(merge, organisation, targets)
     stand_in = rules.fallback or _anybody(merge, people, targets)
-    merge_routes(merge, rules.routes(stand_in), lambda: steps_of(stand_in, targets) | {"repeat": True})
-    targets.remove_unused_step_teams()
+    order = merge_routes(
+        merge,
+        rules.routes(stand_in),
+        lambda: steps_of(stand_in, targets, "last", _LAST_ROUTE) | {"name": _LAST_ROUTE, "repeat": True},
+    )
+    settle_leftovers(merge, in_overrides)
+    read = (
+        each
+        for each in _relevant_findings(organisation)
+        if merge.origin("person", each.left_out) not in imported_before
+    )
     return ImportPlan(
         routes=_validated(merge.document),
         overrides=tuple(targets.overrides),
-        findings=tuple(
-            dict.fromkeys((*_relevant_findings(organisation), *merge.findings, *_general_findings(organisation)))
-        ),
+        findings=tuple(dict.fromkeys((*read, *merge.findings, *_general_findings(organisation)))),
         people=people,
         schedules=targets.schedules,
         overwrites=tuple(dict.fromkeys(merge.overwrites)),
+        unedited={name: each for name, each in merge.edited.items() if name in merge.section("schedules")},
+        memory=Memory(entries=merge.versions.entries, routes=order),
     )
 
 
@@ -75,7 +100,7 @@ def _anybody(merge: Merge, people: Mapping[str, str], targets: Targets) -> Timel
     """Return a timeline with the first schedule, or else with the first person who has a channel."""
     if targets.schedules:
         return Timeline({0: (Target(kind="schedule", id=next(iter(targets.schedules))),)})
-    reachable = (old_id for old_id, name in people.items() if merge.section("people")[name]["notify"])
+    reachable = (old_id for old_id, name in people.items() if merge.section("people").get(name, {}).get("notify"))
     return Timeline({0: (Target(kind="person", id=next(reachable, next(iter(people)))),)})
 
 

@@ -5,10 +5,12 @@ from collections.abc import Iterator, Mapping
 
 from ....domain.texts.messages import some_of
 from ....paging.routes.documents import Document
+from ....paging.routes.routing_file import MAX_ROUTE_NAME_CHARACTERS
 from ..model import Finding, Organisation, Rule
 from .conditions import conditions_of, expressible
 from .escalations import Timeline, first_responders, steps_of, timeline_of
-from .merging import MAX_NAMED, ORIGIN, Merge
+from .memory import digest
+from .merging import MAX_NAMED, Merge
 from .targets import Targets
 from .widening import Routed, widened
 
@@ -45,10 +47,14 @@ class Rules:
             stand_in: Who is paged for a rule whose escalation has nobody left.
         """
         routes: list[Document] = []
+        seen: Counter[str] = Counter()
         for routed in widened(list(self._routed(stand_in))):
             conditions = conditions_of(routed.rule, mutes=not routed.timeline.steps)
             if conditions or routed.timeline.steps:
-                routes.append(conditions | steps_of(routed.timeline, self._targets) | {ORIGIN: self._merge.tool})
+                key, name = digest(conditions), _route_name(routed.rule)
+                seen[key] += 1
+                steps = steps_of(routed.timeline, self._targets, f"{key}-{seen[key]}", name)
+                routes.append({"name": name} | conditions | steps)
             else:
                 problem = "The rule notifies nobody of all remaining alerts. Here, the last route pages for them."
                 self._report(routed.rule, problem, "Add a route that notifies nobody for the alerts that may be muted.")
@@ -69,7 +75,7 @@ class Rules:
                 yield Routed(rule, timeline)
 
     def _report_differences(self, rule: Rule, *, mutes: bool) -> None:
-        if unknown := "; ".join(rule.unknown_conditions):
+        if unknown := ", ".join(f"“{each}”" for each in rule.unknown_conditions):
             effect = (
                 "The rule notifies nobody, so it was left out, and its alerts page by the following routes."
                 if mutes
@@ -90,3 +96,8 @@ class Rules:
         self._merge.findings.append(
             Finding(kind="rule", subject=rule.name, problem=problem, advice=advice, affects_paging=affects_paging)
         )
+
+
+def _route_name(rule: Rule) -> str:
+    name = " ".join("".join(each if each.isprintable() else " " for each in rule.name).replace("://", " ").split())
+    return name[:MAX_ROUTE_NAME_CHARACTERS]

@@ -19,6 +19,7 @@ from .schedules_layers import UNUSABLE, layer_of
 from .schedules_overrides import IMPORTED_PREFIX, Change, changes_of, outside, overrides_of, replaces_everybody
 from .schedules_readings import best_readings, clock_is_unproven
 
+FILL_TURNS = "Give those turns to somebody else on the On call page."
 _ADD_A_LAYER = "Add a layer for it on the On call page."
 
 
@@ -173,11 +174,10 @@ class _Conversion:
         cause = "A user who was deleted or cannot be paged still has turns"
         period = f"in the next {COMPARED_PERIOD.days} days"
         if gaps:
-            first = time_text(gaps[0], self.zone)
-            problem = f"{cause}, which leaves {counted(len(gaps), 'gap')} {period}, starting on {first}."
+            problem = f"{cause}, which leaves {counted(len(gaps), 'gap')} {period}."
         else:
             problem = f"{cause}, but this leaves no gap {period}."
-        self._report(problem, "Give those turns to somebody else on the On call page.", affects_paging=bool(gaps))
+        self._report(problem, FILL_TURNS, affects_paging=bool(gaps))
 
     def _report_unproven_clock(self, rotations: Sequence[model.Rotation]) -> None:
         if any(clock_is_unproven(each, self.schedule.final_shifts or (), self.now) for each in rotations):

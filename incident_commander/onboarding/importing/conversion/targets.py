@@ -1,20 +1,14 @@
 """Adds the teams and schedules that escalations page, and translates a step's targets to names in the routes."""
 
-import hashlib
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 
 from ....domain.override import Override
-from ....domain.texts.messages import some_of
 from ....paging.routes.documents import PLACEHOLDER, Document, plain
 from ....paging.schedules.model import Schedule as OurSchedule
 from ..model import Finding, Organisation, Schedule, Target, Team
-from .merging import MAX_NAMED, ORIGIN, Merge, readable
-from .schedules import convert_schedule
-
-_MAX_IN_TEAM_NAME = 2
-"""How many members the name of a step's team lists."""
-_CALENDARS = ("ical", "ical_overrides")
+from .merging import CALENDARS, ORIGIN, Merge, readable
+from .schedules import FILL_TURNS, convert_schedule
 
 
 class Targets:
@@ -49,27 +43,14 @@ class Targets:
             return self._everybody_in(target.id)
         return [name if target.kind == "schedule" else self._backup_of(name, target.id)]
 
-    def one_name(self, targets: Sequence[Target]) -> str:
-        """Return one name for the targets of a step. Several targets become a team."""
+    def one_name(self, targets: Sequence[Target], step_id: str, title: str) -> str:
+        """Return one name for the targets of a step. Several targets become a team with this title."""
         names = list(dict.fromkeys(name for each in targets for name in self.names(each)))
         if len(names) == 1:
             return names[0]
-        identity = repr(sorted((each.kind, each.id) for each in targets))
-        origin = self._merge.origin("step", hashlib.sha256(identity.encode()).hexdigest()[:16])
-        if origin not in self._step_teams:
-            wanted = " and ".join(names) if len(names) <= _MAX_IN_TEAM_NAME else some_of(names, 1)
-            self._step_teams[origin] = self._set_team(origin, wanted, names)
-        return self._step_teams[origin]
-
-    def remove_unused_step_teams(self) -> None:
-        """Remove the teams that an earlier import created for steps that no longer exist."""
-        teams, prefix = self._merge.section("teams"), self._merge.origin("step", "")
-        entries = (*self._merge.document["routes"], *teams.values())
-        used = {name for each in entries for key in ("notify", "then", "members") for name in each.get(key, ())}
-        for name in [name for name, each in teams.items() if each.get(ORIGIN, "").startswith(prefix)]:
-            if name not in used:
-                del teams[name]
-                self._merge.overwrites.append(f"The team {name} would be removed, because no route uses it any more.")
+        if step_id not in self._step_teams:
+            self._step_teams[step_id] = self._set_team(self._merge.origin("step", step_id), title, names)
+        return self._step_teams[step_id]
 
     def _add_team(self, team: Team) -> None:
         members = list(dict.fromkeys(self._people[each] for each in team.members if each in self._people))
@@ -83,60 +64,64 @@ class Targets:
         )
 
     def _set_team(self, origin: str, wanted: str, members: list[str]) -> str:
-        teams = self._merge.section("teams")
-        name = self._merge.earlier_name("teams", origin) or self._merge.new_name(wanted, "Team", "team")
-        if name in teams and set(before := teams[name]["members"]) != set(members):
-            self._merge.overwrites.append(
-                f"The members of the team {name} would be {some_of(members, MAX_NAMED)} "
-                f"instead of {some_of(before, MAX_NAMED)}."
-            )
-        teams[name] = {"members": members, ORIGIN: origin}
+        name = self._merge.name_for("teams", origin, wanted, "Team")
+        self._merge.put("teams", name, {"members": members, ORIGIN: origin})
         return name
 
     def _add_schedule(self, schedule: Schedule, now: datetime) -> None:
         merge, origin = self._merge, self._merge.origin("schedule", schedule.id)
-        name = merge.earlier_name("schedules", origin) or merge.new_name(schedule.name, "Schedule", "schedule")
+        name = merge.name_for("schedules", origin, schedule.name, "Schedule")
         converted = convert_schedule(schedule, name, self._people, now)
-        merge.findings += converted.findings
         before, after = merge.section("schedules").get(name), converted.document
         if before is None and after is None:
+            merge.findings += converted.findings
             return
         self.schedules[schedule.id] = name
         if after is None or (name in self._backups and not after.get("layers")):
+            merge.claim(name, origin)
+            merge.versions.carry_over(origin)
+            merge.findings += converted.findings
             problem = f"The schedule {name} stays as it is here, because it is no longer a rotation in {merge.tool}."
             self._report(schedule, problem, "Check its shifts on the On call page.")
             return
         after = plain(OurSchedule.model_validate(after | {ORIGIN: origin}))
-        if before is not None:
-            after = self._updated(schedule, name, before, after)
-        elif name != readable(schedule.name):
+        after |= self._saved_calendars(schedule, before or {}, after)
+        applies = merge.put("schedules", name, after, self._source(schedule))
+        merge.findings += (each for each in converted.findings if applies or each.advice != FILL_TURNS)
+        if applies and before is None and name != readable(schedule.name):
             problem = f"The schedule is called {name} here, because its name is already in use or is not valid."
             self._report(schedule, problem, "If you now have it twice, remove the older one.", affects_paging=False)
-        merge.section("schedules")[name] = after
         self.overrides += converted.overrides
 
-    def _updated(self, schedule: Schedule, name: str, before: Document, after: Document) -> Document:
-        """Return the new version of a schedule. A saved URL is hidden and cannot be compared, so it is kept."""
-        saved = {key: before[key] for key in _CALENDARS if key in after and before.get(key, "").startswith(PLACEHOLDER)}
+    def _source(self, schedule: Schedule) -> object:
+        """Return what a schedule's layers are made from. The layers themselves change as rotations begin and end."""
+        people = {each for rotation in schedule.rotations for turn in rotation.turns for each in turn}
+        as_layers = tuple(
+            each for each in schedule.overrides if len(each.people) > 1 or not people & self._people.keys()
+        )
+        fields = schedule.updated({"overrides": as_layers}).model_dump(mode="json", exclude={"name", "final_shifts"})
+        return [fields, sorted(people - self._people.keys())]
+
+    def _saved_calendars(self, schedule: Schedule, before: Document, after: Document) -> Document:
+        """Return the calendar addresses to keep. A saved URL is hidden and cannot be compared."""
+        saved = {key: before[key] for key in CALENDARS if key in after and before.get(key, "").startswith(PLACEHOLDER)}
         if saved:
             problem = "The schedule keeps the calendar address that is saved here."
             advice = "If the address has changed, edit the schedule on the On call page."
             self._report(schedule, problem, advice, affects_paging=False)
-        if after | saved != before:
-            self._merge.overwrites.append(
-                f"The schedule {name} would be replaced by its version in {self._merge.tool}."
-            )
-        return after | saved
+        return saved
 
     def _backup_of(self, name: str, old_id: str) -> str:
-        schedules = self._merge.section("schedules")
-        if not schedules[name].get("layers"):
+        merge, origin = self._merge, self._merge.origin("backup", old_id)
+        schedule = merge.section("schedules").get(name) or merge.withheld[name][1]
+        if not schedule.get("layers"):
             problem = "The next person in a calendar cannot be paged, so such a step pages the person on call instead."
             self._report(self._old_schedules[old_id], problem, "Add a backup to the routes that use this schedule.")
             return name
-        if name not in self._backups:
-            self._backups[name] = self._merge.new_name(f"{name} backup", "Backup")
-            schedules[self._backups[name]] = {"backup_of": name}
+        earlier = merge.earlier_name("schedules", origin)
+        if origin not in merge.produced and (earlier or name not in self._backups):
+            self._backups[name] = earlier or merge.new_name(f"{name} backup", "Backup")
+            merge.put("schedules", self._backups[name], {"backup_of": name, ORIGIN: origin})
         return str(self._backups[name])
 
     def _everybody_in(self, old_id: str) -> list[str]:

@@ -1,6 +1,7 @@
 """Defines what each importer provides."""
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import NamedTuple
@@ -20,6 +21,32 @@ class Progress(NamedTuple):
 
 
 ReportProgress = Callable[[Progress], None]
+
+
+class ProgressWithWaits:
+    """Passes progress on, but shows a wait for the tool's rate limit for as long as any request is waiting."""
+
+    def __init__(self, show: ReportProgress, title: str) -> None:
+        self._show = show
+        self._wait_step = f"Waiting for the rate limit of {title}"
+        self._latest = Progress("Connecting", 0)
+        self._waiting_requests = 0
+
+    def report(self, progress: Progress) -> None:
+        """Show the latest progress."""
+        self._latest = progress
+        self._show(Progress(self._wait_step, progress.share) if self._waiting_requests else progress)
+
+    @contextmanager
+    def waiting(self) -> Iterator[None]:
+        """Mark the time during which one request waits."""
+        self._waiting_requests += 1
+        self.report(self._latest)
+        try:
+            yield
+        finally:
+            self._waiting_requests -= 1
+        self.report(self._latest)
 
 
 @dataclass(frozen=True, slots=True)

@@ -103,10 +103,12 @@ class _Api:
         except Refused as error:
             if error.status != HTTPStatus.FORBIDDEN:  # which is also the answer to a wrong key
                 raise
-            advice = (
-                "use an API token that an admin created in the settings of OnCall, because Grafana Cloud's "
-                "service account tokens, which begin with glsa_, are not supported"
-            )
+            advice = "check the key, which must be an API token that an admin created in the settings of OnCall"
+            if self.client.key_begins_with("glsa_"):
+                advice = (
+                    "use an API token that an admin created in the settings of OnCall, because Grafana Cloud's "
+                    "service account tokens, which begin with glsa_, are not supported"
+                )
             raise ImportFailed(f"{TITLE} did not accept the API key; {advice}") from None
 
     async def notification_rules(self, *, important: bool) -> list[shapes.NotificationRule]:

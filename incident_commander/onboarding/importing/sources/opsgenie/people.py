@@ -15,9 +15,10 @@ def people_of(account: Account, findings: list[Finding]) -> tuple[Person, ...]:
         Finding(
             kind="person",
             subject=user.full_name or user.username,
-            problem="This user is blocked in Opsgenie, and was left out.",
-            advice="Add this person yourself if they should be paged.",
+            problem="Users who are blocked in Opsgenie are not imported.",
+            advice="If any of them should be paged, add them on the People tab of the On call page.",
             affects_paging=False,
+            left_out=user.id,
         )
         for user in account.users
         if user.blocked
@@ -61,15 +62,15 @@ def _differences(name: str, rules: list[shapes.NotificationRule]) -> Iterator[Fi
         yield Finding(
             kind="person",
             subject=name,
-            problem="This person's notification rules depend on the alert or the time. "
+            problem="Their notification rules depend on the alert or the time. "
             "The steps of all these rules now apply to every page.",
-            advice="Remove the contacts that this person does not want for every page.",
+            advice="Remove the contacts that they do not want for every page.",
         )
     if any(rule.repeat and rule.repeat.enabled for rule in rules):
         yield Finding(
             kind="person",
             subject=name,
-            problem="This person's notification rule repeats its steps, and the repetition was not imported.",
-            advice="Add later contacts to this person, or let the route repeat.",
+            problem="Their notification rules repeat their steps, and the repetition was not imported.",
+            advice="Add later contacts for them, or let the route repeat.",
             affects_paging=False,
         )
