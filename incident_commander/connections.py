@@ -21,7 +21,7 @@ from .domain.settings import Settings
 from .extensions.entry_points import built_in
 from .ingest import Intake
 from .onboarding.corrections import file_of, with_corrections
-from .onboarding.saved import NOTHING_SAVED, Saved
+from .onboarding.saved import NOTHING_SAVED, Saved, SavedWithRoutes
 from .paging.channels import SlackOverHttps, channels_of
 from .paging.on_call.roster import OnCall
 from .paging.routes.routing import Routing
@@ -153,7 +153,7 @@ def add_hosts(sources: Sources, settings: Settings) -> Sources:
     return sources if fleet is None else with_hosts(sources, HostsSource(fleet))
 
 
-def routing_of(settings: Settings, saved: Saved = NOTHING_SAVED) -> Routing:
+def routing_of(settings: Settings, saved: SavedWithRoutes) -> Routing:
     """Return the routing rules that decide who is notified of what.
 
     Raises:

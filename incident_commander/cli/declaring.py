@@ -15,7 +15,7 @@ from ..domain.base import IncidentId, RunId
 from ..domain.ports import Environment
 from ..domain.settings import Settings, read_settings
 from ..ingest import Intake
-from ..onboarding.saved import load_saved
+from ..onboarding.saved import load_saved, load_saved_with_routes
 from ..operating.logs import log_to_stderr
 from ..paging.incident_text import page_of
 from ..paging.routes.routing import Routing
@@ -100,7 +100,7 @@ async def _add_responder(
 
 async def _routing(settings: Settings, database: Database) -> Routing:
     """Return the routes with their calendars, overrides and personal channels, as the server sees them."""
-    routing = routing_of(settings, await load_saved(database, settings))
+    routing = routing_of(settings, await load_saved_with_routes(database, settings))
     await stored_state(settings, routing)
     return routing
 

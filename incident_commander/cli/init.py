@@ -158,7 +158,7 @@ class _Steps:
 
     def __init__(self, settings: Settings, by: str, test: bool) -> None:
         self._settings, self._by, self._test = settings, by, test
-        self._taken = tuple(routing_of(settings).named)
+        self._taken = tuple(routing_of(settings, saved_settings(settings)).named)
 
     def ask_for_prometheus(self) -> None:
         if self._settings.prometheus_url:

@@ -18,6 +18,7 @@ from ..domain.base import JsonObject, RunId
 from ..domain.ports import Environment
 from ..domain.telemetry import Signal
 from ..onboarding.live import LiveConnections
+from ..onboarding.saved import NOTHING_SAVED
 from ..paging.routes.routing import Routing
 from ..practice.scoring import Hindsight, RunHindsight
 from ..sandbox import POLICY_FILE, Assumptions, PracticeCompany
@@ -92,7 +93,7 @@ def build_environments(
     for account in sources.aws:
         account.keep_readings_in(database)
     live, executor = live_environment_of(settings, sources, base.catalogue, database, DenyAll())
-    routing = routing_of(settings)
+    routing = routing_of(settings, NOTHING_SAVED)  # `running` adds what is saved, once the database is open
     connections = LiveConnections(database, settings, sources, live, routing)
 
     def connect() -> Sources:

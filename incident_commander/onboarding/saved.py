@@ -1,7 +1,7 @@
 """Stores the settings that admins save, encrypted with the installation's key."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from typing import Literal, TypeVar
 from urllib.parse import urlencode, urlsplit
 
@@ -102,7 +102,6 @@ class Saved:
     """The saved settings that are in effect, and the settings that are stored but cannot be read.
 
     Attributes:
-        routes: The saved on-call routes. Only `load_saved_with_routes` reads them.
         text_in_messages: Whether messages may contain the model's own text, or None if no answer is in effect.
     """
 
@@ -110,7 +109,6 @@ class Saved:
     channels: tuple[SavedChannel, ...] = ()
     unreadable: tuple[Part, ...] = ()
     services: Statements = field(default_factory=Statements)
-    routes: RoutingFile | None = field(default=None, repr=False)
     model: SavedModel | None = None
     text_in_messages: bool | None = None
 
@@ -123,12 +121,19 @@ class Saved:
         return tuple(problem_row(part, _UNREADABLE[part]) for part in self.unreadable)
 
 
+@dataclass(frozen=True, slots=True)
+class SavedWithRoutes(Saved):
+    """The saved settings with the on-call routes, which are slow to read. Routing cannot be built from less."""
+
+    routes: RoutingFile | None = field(default=None, repr=False)
+
+
 def problem_row(part: Part, detail: str) -> HealthRow:
     """Return the health row for a saved setting that cannot be used."""
     return HealthRow(name=f"saved {part}", state="down", detail=detail, link=f"{SETUP_PATH}#{part}")
 
 
-NOTHING_SAVED = Saved()
+NOTHING_SAVED = SavedWithRoutes()
 _PROMETHEUS = TypeAdapter(SavedPrometheus)
 _CHANNELS = TypeAdapter(tuple[SavedChannel, ...])
 _MODEL = TypeAdapter(SavedModel)
@@ -141,9 +146,10 @@ async def load_saved(database: Database, settings: Settings) -> Saved:
         return await SavedValues(database, unit).read(settings)
 
 
-async def load_saved_with_routes(database: Database, settings: Settings) -> Saved:
+async def load_saved_with_routes(database: Database, settings: Settings) -> SavedWithRoutes:
     """Read the saved settings, and the saved on-call routes unless a routes file takes precedence."""
-    saved = await load_saved(database, settings)
+    others = await load_saved(database, settings)
+    saved = SavedWithRoutes(**{each.name: getattr(others, each.name) for each in fields(others)})
     if settings.notify_file is not None:
         return saved
     async with database.read(urgent=True) as unit:

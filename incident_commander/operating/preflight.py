@@ -89,9 +89,10 @@ def _policy(settings: Settings) -> None:
 def _notifications(settings: Settings) -> None:
     if _any_set(settings, "notify", "slack", "jira", "github_issues"):
         from ..connections import routing_of, slack_of
+        from ..onboarding.saved import NOTHING_SAVED
         from ..paging.channels.trackers import tracker_of
 
-        routing_of(settings)
+        routing_of(settings, NOTHING_SAVED)  # only the configured routes can prevent a start
         slack_of(settings)
         tracker_of(settings)
 

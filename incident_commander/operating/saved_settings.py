@@ -12,7 +12,7 @@ from ..store import Database, DatabaseUnusable, LedgerKeyUnusable, SchemaMissing
 from .keys import LEDGER_FILE, database_of
 
 if TYPE_CHECKING:
-    from ..onboarding.saved import Saved
+    from ..onboarding.saved import SavedWithRoutes
 
 
 @contextlib.asynccontextmanager
@@ -32,14 +32,14 @@ async def existing_database(settings: Settings) -> AsyncIterator[Database | None
             await database.close()
 
 
-def saved_settings(settings: Settings) -> "Saved":
+def saved_settings(settings: Settings) -> "SavedWithRoutes":
     """Return the settings that were saved on the Setup page, on the On call page or with `init`.
 
     If there is no usable database, the result is empty.
     """
     from ..onboarding.saved import NOTHING_SAVED, load_saved_with_routes  # Apprise loads slowly
 
-    async def read() -> "Saved":
+    async def read() -> "SavedWithRoutes":
         async with existing_database(settings) as database:
             with contextlib.suppress(SQLAlchemyError):  # an older schema, which the next start migrates
                 return NOTHING_SAVED if database is None else await load_saved_with_routes(database, settings)

@@ -1,6 +1,13 @@
 """Declaring an incident and adding a responder on the command line."""
 
+import asyncio
+
 import pytest
+
+from incident_commander.domain.settings import Settings
+from incident_commander.operating.keys import LEDGER_FILE
+from incident_commander.operating.saved_settings import existing_database
+from incident_commander.paging.routes.stored import Version, encrypted, write_routes
 
 from .test_mistakes import run
 
@@ -19,3 +26,21 @@ def test_an_incident_is_declared_and_gets_a_responder(tmp_path):
     refused = run(tmp_path, "incident", "add-responder", link, "anna")
     assert refused.returncode == 2
     assert "the nearest name is 'ana'" in refused.stderr
+
+
+def test_the_commands_use_the_routes_that_were_saved_in_the_browser(tmp_path):
+    assert run(tmp_path, "migrate").returncode == 0
+    unrouted = run(tmp_path, "incident", "declare", "Slow", "--service", "blog", "--severity", "high")
+    assert "no routes or channels are set up" in unrouted.stdout
+    routes = {"people": {"ben": {"notify": "json://127.0.0.1:9/ben"}}, "routes": [{"notify": "ben"}]}
+
+    async def save():
+        (keys,) = tmp_path.rglob(LEDGER_FILE)
+        async with existing_database(Settings(data_dir=keys.parent.parent)) as database, database.write() as unit:
+            await write_routes(unit, 1, encrypted(database, [Version(routes)]))
+
+    asyncio.run(save())
+    declared = run(tmp_path, "incident", "declare", "Carts are empty", "--service", "cart", "--severity", "high")
+    notice, link = declared.stdout.splitlines()
+    assert notice.endswith("This pages ben.")
+    assert run(tmp_path, "incident", "add-responder", link, "ben").stdout == "Paging ben.\n"

@@ -16,7 +16,7 @@ from ...domain.settings import Settings
 from ...domain.texts.messages import some_of
 from ...domain.texts.wording import counted
 from ...domain.trial_mode import TrialMode
-from ...onboarding.saved import NOTHING_SAVED, Saved
+from ...onboarding.saved import NOTHING_SAVED, SavedWithRoutes
 from ...operating.leadership import SILENT, leader_status
 from ...operating.saved_settings import existing_database
 from ...paging.channels import BadChannel
@@ -46,7 +46,7 @@ _TEST_MESSAGE = Message(
 
 
 def notifications(
-    settings: Settings, saved: Saved = NOTHING_SAVED, test: Literal["", "connect", "deliver"] = ""
+    settings: Settings, saved: SavedWithRoutes = NOTHING_SAVED, test: Literal["", "connect", "deliver"] = ""
 ) -> tuple[HealthRow, ...]:
     """Return the rows for notifications. This reads the on-call schedules.
 
@@ -107,7 +107,7 @@ async def _tested(known: HealthRow, channels: Mapping[str, Channel], *, deliver:
     if failed:
         said.append(f"{counted(len(failed), 'channel')} failed the test.")
     if untested:
-        said.append(f"Nothing was sent to {some_of(untested, _MOST_NAMED)}.")
+        said.append(f"This check sends no messages, so it did not test {some_of(untested, _MOST_NAMED)}.")
         said.append("Test all channels with `doctor --deliver`, or page one with `notify test NAME`.")
     detail = " ".join(said)
     if failed or known.state != "ok":

@@ -9,7 +9,7 @@ import pytest
 from incident_commander.access.overview import Person
 from incident_commander.connections import routing_of
 from incident_commander.domain.base import utc_now
-from incident_commander.onboarding.saved import load_saved_with_routes
+from incident_commander.onboarding.saved import NOTHING_SAVED, load_saved_with_routes
 from incident_commander.paging.routes.documents import document_of, toml_of
 from incident_commander.paging.routes.routing_file import RoutingFile
 from incident_commander.paging.routes.stored import UNREADABLE
@@ -81,7 +81,7 @@ def refusal(answer):
 
 async def test_saved_routes_reach_other_workers_and_commands_and_their_urls_stay_secret(team):
     commander, expected = team.commander, RoutingFile.model_validate(tomllib.loads(FILE))
-    other = Notifications(commander.database, routing_of(commander.settings), "http://127.0.0.1/ops")
+    other = Notifications(commander.database, routing_of(commander.settings, NOTHING_SAVED), "http://127.0.0.1/ops")
     await other.load_saved_routes(read_calendars=False)
     command = routing_of(commander.settings, await load_saved_with_routes(commander.database, commander.settings))
     assert commander.notifications.routing.file == other.routing.file == command.file == expected
