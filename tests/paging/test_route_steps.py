@@ -125,3 +125,17 @@ def test_a_team_is_renamed_in_its_routes_and_is_removed_with_its_last_member():
     removed = edited(renamed, "remove-person", "cy")
     assert "teams" not in removed
     assert removed["routes"] == [{"notify": ["ana"], "then": ["ben"], "take_within_minutes": [5, 15]}]
+
+
+@pytest.mark.parametrize(
+    ("kind", "subject", "answers", "message"),
+    [
+        ("route", "1", {"wait-2": "-1"}, r"^Wait after step 2 \(minutes\): enter a number from"),
+        ("route", "1", {"page_risks_outside": "often"}, "^Working hours: "),
+        ("team", "leads", {"members": "lead"}, "^there is no person, .* named 'lead'; correct the name"),
+        ("team", "leads", {"members": "leads"}, "cannot be a member of itself"),
+    ],
+)
+def test_a_mistake_in_a_form_is_explained_in_the_words_of_that_form(kind, subject, answers, message):
+    with pytest.raises(RoutingError, match=message):
+        edited(document(), kind, subject, **answers)

@@ -332,7 +332,7 @@ def load_routing(path: Path) -> RoutingFile:
 def _check_teams(teams: dict[str, Team], known: Counter[str]) -> None:
     for title, team in teams.items():
         if (name := next((each for each in team.members if each not in known), None)) is not None:
-            hint = nearest(name, tuple(known))
+            hint = nearest(name, [each for each in known if each != title])
             raise _bad_name(name, f"the team {title!r} has the member {name!r}, which is not in this file{hint}")
     try:
         TopologicalSorter({title: team.members for title, team in teams.items()}).prepare()

@@ -1,8 +1,11 @@
 """The forms for a route's conditions and steps, and for importing a routes file."""
 
+from pydantic import ValidationError
+
+from ....domain.files.toml import explained
 from ....onboarding.routes_editor import imported
-from ....paging.routes.documents import Document
-from ....paging.routes.routing_file import DEFAULT_WAIT_MINUTES
+from ....paging.routes.documents import Document, without_urls
+from ....paging.routes.routing_file import DEFAULT_WAIT_MINUTES, MAX_WAIT_MINUTES, MIN_WAIT_MINUTES, Route, RoutingError
 from .fields import Answers, Draft, Form, FormField, heading, listed, number, select, set_steps
 from .schedules import HOURS_EXAMPLE
 
@@ -29,14 +32,13 @@ def route_form(draft: Draft, subject: str) -> Form:
         FormField(name="name", label="Name (optional)", value=route.get("name", ""), example="Payments", wide=True),
         *(() if is_last else _conditions(route, subject or str(len(routes)), len(routes) - bool(subject))),
         heading("Who is paged?"),
-        *first[:-1],
-        first[-1].updated({"wide": len(first) % 2 == 1}),  # so that each later step shares a row with its wait
+        *first,
+        wait.updated({"wide": len(first) % 2 == 0}),  # so that each later step shares a row with its wait
         *(field for pair in zip(later, later_waits, strict=True) for field in pair),
-        wait,
         select("repeat", "Repeat the steps", repeat, ({repeat: f"{repeat} times"} | _REPEATS).items()),
         FormField(
             name="page_risks_outside",
-            label="Working hours (optional). Outside them, a risk pages only if its outage is due before work resumes.",
+            label="Working hours (optional). A risk that can wait pages only during these hours.",
             value="; ".join(route.get("page_risks_outside", ())),
             example=HOURS_EXAMPLE,
             wide=True,
@@ -51,6 +53,7 @@ def route_form(draft: Draft, subject: str) -> Form:
         route["take_within_minutes"] = _waits(answers, wait, later_waits)
         first_names = [answers[each.name] for each in first if answers[each.name]]
         set_steps(route, first_names, [answers[each.name] for each in later])
+        _check(route, fields)
         if not is_last:
             if subject:
                 del routes[int(subject) - 1]
@@ -85,11 +88,12 @@ def _wait_fields(route: Document, later_steps: int) -> list[FormField]:
     usual, *others = minutes if isinstance(minutes, list) else [minutes]
     own = {step: str(wait) for step, wait in enumerate(others, 2) if wait != usual}
     return [
-        FormField(name="take_within_minutes", label="Minutes between steps", kind="number", value=str(usual)),
+        FormField(name="take_within_minutes", label="Wait after step 1 (minutes)", kind="number", value=str(usual)),
         *(
             FormField(
                 name=f"wait-{step}",
-                label=f"Minutes after step {step}, if different",
+                label=f"Wait after step {step} (minutes)",
+                example="Same as after step 1",
                 kind="number",
                 value=own.get(step, ""),
             )
@@ -101,7 +105,23 @@ def _wait_fields(route: Document, later_steps: int) -> list[FormField]:
 def _waits(answers: Answers, usual: FormField, later: list[FormField]) -> list[float]:
     """Return the wait after each step. A step without its own wait has the usual one."""
     minutes = answers[usual.name] or str(DEFAULT_WAIT_MINUTES)
-    return [number(answers[each.name] or minutes) for each in (usual, *later)]
+    return [_wait(each, answers[each.name] or minutes) for each in (usual, *later)]
+
+
+def _wait(field: FormField, written: str) -> float:
+    if not MIN_WAIT_MINUTES <= (minutes := number(written)) <= MAX_WAIT_MINUTES:
+        raise RoutingError(f"{field.label}: enter a number from {MIN_WAIT_MINUTES} to {MAX_WAIT_MINUTES}")
+    return minutes
+
+
+def _check(route: Document, fields: list[FormField]) -> None:
+    """Raise RoutingError with the label of a field that is not valid. The preview reports any other mistake."""
+    try:
+        Route.model_validate(route)
+    except ValidationError as error:
+        location, problem = explained(error, Route, route)
+        if field := next((each for each in fields if each.name in location[:1]), None):
+            raise RoutingError(without_urls(f"{field.label.partition(' (')[0]}: {problem}")) from None
 
 
 def _conditions(route: Document, position: str, positions: int) -> list[FormField]:

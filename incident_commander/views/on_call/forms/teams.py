@@ -1,5 +1,8 @@
 """The forms for teams."""
 
+from difflib import get_close_matches
+
+from ....onboarding.routes_editor import LONGEST_NAME
 from ....paging.routes.documents import Document
 from ....paging.routes.routing_file import RoutingError
 from .fields import Answers, Draft, Form, FormField
@@ -20,6 +23,7 @@ def team_form(draft: Draft, name: str) -> Form:
         team["members"] = list(dict.fromkeys(known.get(each) or known.get(each.casefold(), each) for each in typed))
         if not team["members"]:
             raise RoutingError("a team needs a member; add one, or remove the team")
+        _check_members(draft, team["members"], {name, answers["name"]})
         if not name:
             draft.section("teams")[draft.new_name(answers["name"])] = team
         elif "name" in answers.changed:
@@ -31,6 +35,17 @@ def team_form(draft: Draft, name: str) -> Form:
 def removal_of_team(draft: Draft, name: str) -> Form:
     """Return the change that removes a team, also from routes. Its members remain."""
     return Form(f"Remove {name}", [], lambda _: draft.remove("teams", name))
+
+
+def _check_members(draft: Draft, members: list[str], own_names: set[str]) -> None:
+    others = [each for each in draft.names() if each not in own_names]
+    if (member := next((each for each in members if each not in others), None)) is None:
+        return
+    if member in own_names:
+        raise RoutingError("a team cannot be a member of itself")
+    hint = "".join(f"; do you mean {each!r}?" for each in get_close_matches(member, others, n=1))
+    problem = f"there is no person, schedule, shared channel or team named {member[:LONGEST_NAME]!r}"
+    raise RoutingError(problem + (hint or "; correct the name, or add them first"))
 
 
 def _rename(draft: Draft, old: str, new: str) -> None:
