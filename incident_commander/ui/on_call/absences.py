@@ -56,6 +56,7 @@ def absence_dialogs() -> rx.Component:
             field("Absence", "when", read_only=True),
             rx.el.p("They get their shifts back, and everybody who covers is notified.", class_name="wide"),
             confirmation(OnCallState.override_warnings, "Cancel it anyway"),
+            dismiss="Keep it",
         ),
     )
 

@@ -11,6 +11,7 @@ function showLocally(time) {
   const isDistant = !("clock" in time.dataset) && Math.abs(moment - Date.now()) >= 12 * 3600_000;
   const day = "date" in time.dataset || isDistant ? { day: "numeric", month: "short" } : {};
   if ("weekday" in time.dataset) day.weekday = "short";
+  if ("zone" in time.dataset) day.timeZoneName = "short";
   time.title = time.textContent;
   time.textContent = moment.toLocaleString("en-GB", { ...day, ...zone, hour: "2-digit", minute: "2-digit" }).replace(/ GMT(?=[+-])/, " UTC");
 }

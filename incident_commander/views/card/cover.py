@@ -22,8 +22,7 @@ def cover_page(absence: AbsenceOverview, colleague: str, refusal: str = "") -> s
     choices = [Choice(f"Cover {name}", f"?{urlencode({'schedule': name})}", "post") for name in uncovered]
     if len(uncovered) > 1:
         choices.insert(0, Choice("Cover all shifts", "?", "post"))
-    own = list(dict.fromkeys(each.schedule for each in absence.shifts if colleague in each.covered_by))
-    state = f"You cover for {absence.person} in {people_text(own)}." if own else ""
+    state = _own_part(absence, colleague)
     if not uncovered:
         state = state or "No cover is needed."
     heading = f"Can you cover for {absence.person}?" if uncovered else f"{absence.person} is away"
@@ -51,6 +50,17 @@ def key_of(warnings: Sequence[str]) -> str:
     return hashlib.sha256("\n".join(warnings).encode()).hexdigest()[:16]
 
 
+def _own_part(absence: AbsenceOverview, colleague: str) -> str:
+    """Say which shifts a colleague has agreed to cover, and which ones they get without having agreed."""
+    own = dict.fromkeys(each.schedule for each in absence.shifts if colleague in each.covered_by)
+    covers = {each.schedule for each in absence.covers if each.person == colleague}
+    agreed = [name for name in own if covers & {None, name}]
+    sentences = [f"You cover for {absence.person} in {people_text(agreed)}."] if agreed else []
+    if moved := [name for name in own if name not in agreed]:
+        sentences.append(f"While {absence.person} is away, you are on call for {people_text(moved)} as listed.")
+    return " ".join(sentences)
+
+
 def _schedule(name: str, shifts: Sequence[AbsentShift]) -> str:
     items = [f"<li>{_period(each.start, each.end)}{_state(each)}</li>" for each in shifts[:_MAX_SHIFTS]]
     if len(shifts) > _MAX_SHIFTS:
@@ -59,13 +69,13 @@ def _schedule(name: str, shifts: Sequence[AbsentShift]) -> str:
 
 
 def _state(shift: AbsentShift) -> str:
-    return f'<p class="soft">Covered by {escape(people_text(shift.covered_by))}</p>' if shift.is_covered else ""
+    return f'<p class="soft">On call instead: {escape(people_text(shift.covered_by))}</p>' if shift.is_covered else ""
 
 
 def _period(start: datetime, end: datetime) -> str:
     """Return two times in UTC, which the card's script replaces with the reader's local time."""
     times = (
-        f'<time data-date data-weekday datetime="{at:%FT%TZ}">{at:%a %d %b %H:%M}&nbsp;UTC</time>'
+        f'<time data-date data-weekday data-zone datetime="{at:%FT%TZ}">{at:%a %d %b %H:%M}&nbsp;UTC</time>'
         for at in (start, end)
     )
     return " to ".join(times)

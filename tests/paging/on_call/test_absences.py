@@ -11,6 +11,8 @@ import pytest
 from incident_commander.access.rights import Forbidden
 from incident_commander.paging.on_call.absences.requests import AbsenceAsked, AlreadyCovered, BadAbsence
 from incident_commander.paging.on_call.changes import Unconfirmed
+from incident_commander.views.card.cover import cover_page
+from incident_commander.views.on_call.absences import decided_overview
 from tests.paging.team import PEOPLE, team
 from tests.store.databases import sqlite_home
 
@@ -204,3 +206,20 @@ async def test_no_sequence_of_changes_leaves_a_gap_or_pages_an_absent_person_una
         for number in DAYS:
             check_moment(crew, day(number))
     assert made.keys() >= {"ask", "name", "override", "edit", "cancel"}, made
+
+
+async def test_each_person_reads_what_has_changed_for_them(crew):
+    absence = await crew.go_away("ana", 0, 7)
+    await crew.messages()
+    decision = await crew.accept("ben", absence)
+    subjects = {name: text.partition("\n")[0] for name, text in (await crew.messages(days=0.01)).items()}
+    assert subjects["ana"].startswith("ben covers for ana in shop")
+    assert subjects["ben"].startswith("You gain shifts in shop and lose shifts in backup, because ana is away")
+    assert subjects["cy"].startswith("You are on call for backup from now until Mon 8 Jan 12:00 UTC, because ana is")
+    assert "You cover for ana in shop." in cover_page(decided_overview(decision, own("ben")), "ben")
+
+
+async def test_the_card_does_not_say_that_the_next_backup_has_agreed_to_cover(crew):
+    decision = await crew.accept("cy", await crew.go_away("ana", 0, 21))
+    card = cover_page(decided_overview(decision, own("ben")), "ben")
+    assert ("You cover" in card, "you are on call for backup as listed" in card) == (False, True)

@@ -15,7 +15,7 @@ from ..overrides import known_name
 from ..roster import OnCall
 from ..shift_notices import shift_notices
 from .following import follow
-from .messages import Letter, period_of
+from .messages import Letter, own_subjects, period_of
 from .requests import MAX_ABSENCES, AbsenceAsked, Actor, AlreadyCovered, BadAbsence, CoverAsked, UnknownAbsence
 from .shifts import AbsentShift, is_free, limits_of, may_volunteer, shifts_in, uncovered_shifts
 from .stored import StoredAbsence
@@ -135,7 +135,8 @@ def cancel(before: Situation, actor: Actor, absence_id: str) -> Decision:
     warnings = comparison.warnings()
     texts = dict.fromkeys(told, cause) | shift_notices(cause, comparison.shifts, now)
     subject = f"The absence of {absence.person} was cancelled"
-    letters = _letters(subject, texts, comparison.lost_backups())
+    own = own_subjects(comparison.shifts, f"the absence of {absence.person} was cancelled", now)
+    letters = _letters(subject, own, texts, comparison.lost_backups())
     return Decision(ended, letters, (), warnings)
 
 
@@ -165,14 +166,16 @@ def _decided(
     followed = follow(after.routing, after.on_call, absence, now)
     texts = dict.fromkeys((absence.person, *told), cause) | shift_notices(cause, comparison.shifts, now)
     texts[absence.person] = "\n".join((texts[absence.person], followed.status, *limits))
-    letters = _letters(subject, texts, warnings)
+    own = own_subjects(comparison.shifts, f"{absence.person} is away", now)
+    letters = _letters(subject, own | {absence.person: subject}, texts, warnings)
     shifts = shifts_in(after.on_call, absence, now)
     return Decision(followed.absence, [*letters, *followed.requests], shifts, [*warnings, *limits])
 
 
-def _letters(subject: str, texts: Mapping[str, str], warnings: Sequence[str]) -> list[Letter]:
+def _letters(subject: str, own: Mapping[str, str], texts: Mapping[str, str], warnings: Sequence[str]) -> list[Letter]:
+    """Return a letter for each text. `subject` is for the people who have none of their `own`."""
     notes = ["This change was made despite these warnings:", *(f"- {each}" for each in warnings)] if warnings else []
-    return [Letter(person, subject, "\n".join((text, *notes))) for person, text in texts.items()]
+    return [Letter(person, own.get(person, subject), "\n".join((text, *notes))) for person, text in texts.items()]
 
 
 def _person(situation: Situation, actor: Actor, name: str | None) -> str:

@@ -1,5 +1,6 @@
 """Writes the messages about an absence. They never include its reason, because their readers may have no account."""
 
+from collections import defaultdict
 from collections.abc import Sequence
 from datetime import datetime
 from typing import NamedTuple
@@ -7,6 +8,7 @@ from zoneinfo import ZoneInfo
 
 from ....domain.absence import Absence
 from ...schedules.wording import people_text, period_text
+from ..changes import ShiftChange
 from ..roster import OnCall
 from ..shift_notices import MAX_LISTED
 from .shifts import AbsentShift
@@ -29,6 +31,26 @@ def start_of(absence: Absence) -> str:
     """Return the day on which an absence starts, as `from 5 Jan`."""
     start = absence.starts_at.astimezone(ZoneInfo(absence.time_zone))
     return f"from {start.day} {start:%b}"
+
+
+def own_subjects(changes: Sequence[ShiftChange], why: str, now: datetime) -> dict[str, str]:
+    """Return a subject for each person who gains or loses a shift. A text message may have room for nothing else."""
+    own: dict[str, list[ShiftChange]] = defaultdict(list)
+    for change in changes:
+        for person in set(change.before) ^ set(change.after):
+            own[person].append(change)
+    return {person: f"You {_what_changed(person, each, now)}, because {why}" for person, each in own.items()}
+
+
+def _what_changed(person: str, changes: Sequence[ShiftChange], now: datetime) -> str:
+    if len(changes) == 1:
+        (only,) = changes
+        period = period_text(only.start, only.end, ZoneInfo(only.time_zone), now)
+        return f"are {'' if person in only.after else 'no longer '}on call for {only.schedule} {period}"
+    gained = sorted({each.schedule for each in changes if person in each.after})
+    lost = sorted({each.schedule for each in changes if person in each.before})
+    parts = (("gain", gained), ("lose", lost))
+    return " and ".join(f"{verb} shifts in {people_text(schedules)}" for verb, schedules in parts if schedules)
 
 
 def request_for_cover(
