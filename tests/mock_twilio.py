@@ -108,6 +108,7 @@ class Twilio:
 
     def __init__(self):
         self.sent = []
+        self.token = TOKEN
         self.environment = {}
         self.before_answer = lambda _: None
 
@@ -116,7 +117,7 @@ class Twilio:
             monkeypatch.setenv(name, value)
 
     def answer(self, method, path, authorization, fields):
-        if authorization != "Basic " + b64encode(f"{SID}:{TOKEN}".encode()).decode():
+        if authorization != "Basic " + b64encode(f"{SID}:{self.token}".encode()).decode():
             return 401, {"code": 20003, "message": "Authenticate", "status": 401}
         if (method, path) == ("GET", f"/2010-04-01/Accounts/{SID}.json"):
             return 200, {"sid": SID, "status": "active", "type": "Full"}

@@ -75,7 +75,7 @@ async def _record(settings: Settings, routing: Routing, results: Sequence[Tested
     async with existing_database(settings) as database:
         if database is not None:
             async with database.write() as unit:
-                await record_tests(database, unit, routing.directory, results)
+                await record_tests(database, unit, routing, results, database.now())
 
 
 @app.command("explain")

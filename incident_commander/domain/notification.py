@@ -161,6 +161,8 @@ class Notification(Value):
         recorded: How often the message has been recorded on the timeline.
         round: For a page, the number of completed passes through the escalation chain.
         despite_trial_mode: Whether the message is also sent in trial mode, because no real alert or risk caused it.
+        is_trial_notice: Whether the message says that paging is off or on again. Only the latest of these is true.
+        note: What a person wrote to the recipient. Texts and calls include it, although they leave out the body.
         seen: For a page, the sequence number of the incident's last event when the page was written.
     """
 
@@ -182,3 +184,5 @@ class Notification(Value):
     round: int = 0
     despite_trial_mode: bool = Field(default=False, exclude_if=lambda despite: not despite)
     seen: int = Field(default=0, exclude_if=lambda sequence: not sequence)
+    is_trial_notice: bool = Field(default=False, exclude_if=lambda is_notice: not is_notice)
+    note: str = Field(default="", exclude_if=lambda note: not note)

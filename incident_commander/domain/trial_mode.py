@@ -15,7 +15,7 @@ class TrialMode(Value):
     """One period of trial mode. This is the payload of `trial_mode.started`, `.changed` and `.ended`.
 
     Attributes:
-        by, reason: Who made the last change, and why. Both are empty if trial mode ended by itself.
+        by, reason: Who made the last change, and the last reason given. Both are empty if trial mode ended by itself.
         latest_end: The time beyond which trial mode cannot be extended.
         is_reminded: Whether the admins have been reminded of `ends_at`.
         is_over: Whether the end has been recorded and announced. Paging resumes at `ends_at` even if it has not.

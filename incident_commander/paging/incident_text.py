@@ -30,7 +30,7 @@ from ..domain.texts.proposal_texts import options_text
 from ..domain.texts.wording import minutes, one_line
 from ..ingest.titles import is_about
 from .advice import LONGEST_SENTENCE, advice, has_just_failed
-from .channels.message import COMMAND, NO_COMMAND
+from .channels.message import COMMAND, MAX_NOTE_CHARACTERS, NO_COMMAND
 from .decisions.history import Condition
 from .decisions.updates import ENDED, Change, phase_in
 
@@ -117,6 +117,11 @@ def request_line(request: ResponderRequest) -> str:
     """Return the first line of a page to a responder, with the message of the person who added them."""
     added = f"{one_line(request.by, 60)} added {one_line(request.name, 60)} as a responder"
     return f"{added}: {request.message}" if request.message else f"{added}."
+
+
+def request_note(request: ResponderRequest) -> str:
+    """Return the message to a responder as a text or a call includes it, or an empty string if there is none."""
+    return request.message and one_line(f"{one_line(request.by, 60)} says: {request.message}", MAX_NOTE_CHARACTERS)
 
 
 def body_of(

@@ -161,7 +161,7 @@ class Notifications:
         async with self._database.write(urgent=True) as unit:
             failures = tuple(f"{each.channel}: {each.failure}" for each in results if each.failure)
             publish(unit, sent.updated({"taken": taken}), now, failures)
-            await record_tests(self._database, unit, self.routing.directory, results)
+            await record_tests(self._database, unit, self.routing, results, now)
         return results
 
     async def notice(self, subject: str, body: str, severity: Severity) -> None:

@@ -1,18 +1,38 @@
-"""Remembers whether each phone number and email address accepted its last test page. Only digests are stored."""
+"""Remembers what became of the last test page to each phone number and email address. Only digests are stored."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Literal
+from datetime import datetime
+from typing import Literal, Self
 
-from ..domain.base import JsonObject
+from ..domain.base import JsonObject, UtcDatetime, Value
 from ..store import Database, Unit
 from .channels.addresses import ContactAddress
-from .routes.directory import Directory
+from .routes.routing import Routing
+from .template_failures import note_result
 from .trial import Tested
 
-LastTest = Literal["accepted", "failed", "never"]
-_NAME = "tested addresses"
+_NAME = "address tests"
 _DIGEST_CHARACTERS = 16
+
+
+class LastTest(Value):
+    """What is known about a test page.
+
+    Attributes:
+        state: `sent` means only that the provider took it. `confirmed` means that the person answered it.
+        at: When the page was sent.
+        reason: Why it failed.
+    """
+
+    state: Literal["sent", "failed", "confirmed"]
+    at: UtcDatetime
+    reason: str = ""
+
+    @classmethod
+    def of_attempt(cls, failure: str, at: datetime) -> Self:
+        """Return the result of handing a page to its provider."""
+        return cls(state="failed" if failure else "sent", at=at, reason=failure)
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,14 +40,12 @@ class TestedAddresses:
     """The results of test pages, as they were stored at one time."""
 
     _database: Database
-    _accepted: JsonObject
+    _results: JsonObject
 
-    def last_test(self, address: ContactAddress) -> LastTest:
-        """Return the result of the last test page to an address."""
-        accepted = self._accepted.get(_digest(self._database, address))
-        if accepted is None:
-            return "never"
-        return "accepted" if accepted else "failed"
+    def last_test(self, address: ContactAddress) -> LastTest | None:
+        """Return the result of the last test page to an address, or None if it has never had one."""
+        stored = self._results.get(_digest(self._database, address))
+        return None if stored is None else LastTest.model_validate(stored)
 
 
 async def read_tested(database: Database, unit: Unit) -> TestedAddresses:
@@ -35,18 +53,31 @@ async def read_tested(database: Database, unit: Unit) -> TestedAddresses:
     return TestedAddresses(database, await unit.values.get(_NAME) or {})
 
 
-async def record_tests(database: Database, unit: Unit, directory: Directory, results: Iterable[Tested]) -> None:
-    """Store the results for those of the channels that belong to an address."""
-    accepted = {each.channel: not each.failure for each in results}
-    addresses = (each for recipient in directory.named.values() for each in recipient.addresses)
-    for each in addresses:
-        if each.is_connected and each.channel in accepted:
-            await record_test(database, unit, each.address, accepted=accepted[each.channel])
+async def record_tests(
+    database: Database, unit: Unit, routing: Routing, results: Iterable[Tested], began_at: datetime
+) -> None:
+    """Store the results of the test pages that were sent from `began_at` on."""
+    for each in results:
+        if channel := routing.channels.get(each.channel):
+            await note_result(unit, channel, each.failure, began_at)
+            await record_channel_test(
+                database, unit, routing, each.channel, LastTest.of_attempt(each.failure, began_at)
+            )
 
 
-async def record_test(database: Database, unit: Unit, address: ContactAddress, *, accepted: bool) -> None:
-    """Store the result of a test page to one address."""
-    await unit.values.put(_NAME, {**(await unit.values.get(_NAME) or {}), _digest(database, address): accepted})
+async def record_channel_test(database: Database, unit: Unit, routing: Routing, channel: str, test: LastTest) -> None:
+    """Store the result of a test page on a channel, if that channel belongs to an address."""
+    addresses = (each for recipient in routing.directory.named.values() for each in recipient.addresses)
+    if paged := next((each for each in addresses if each.channel == channel), None):
+        await record_test(database, unit, paged.address, test)
+
+
+async def record_test(database: Database, unit: Unit, address: ContactAddress, test: LastTest) -> None:
+    """Store the result of a test page, unless a later one is known. Twilio's reports can arrive in any order."""
+    results = await unit.values.get(_NAME) or {}
+    known = TestedAddresses(database, results).last_test(address)
+    if known is None or not test.at < known.at <= database.now():
+        await unit.values.put(_NAME, {**results, _digest(database, address): test.model_dump(mode="json")})
 
 
 def _digest(database: Database, address: ContactAddress) -> str:

@@ -8,7 +8,7 @@ from pydantic import Field
 
 from ..agents.alert_history import counted_names
 from ..agents.event_text import Tone, event_text
-from ..agents.event_text.incidents import closing_of
+from ..agents.event_text.incidents import ESCALATED, closing_of
 from ..domain.base import Value
 from ..domain.event import Event, EventKind
 from ..domain.plan import Plan
@@ -82,9 +82,15 @@ def timeline_rows(record: IncidentRecord) -> tuple[TimelineRow, ...]:
             rows.append(summaries[event.sequence])
         matters = event.sequence not in folded and event.kind not in (*_STEPS, "ballot.cast")
         if age < MOST_ROWS or (matters and has_room) or event.kind == "incident.noted":
-            row = timeline_row(_counted_outcomes(event, record), record.all_plans)
+            row = _without_paging(timeline_row(_counted_outcomes(event, record), record.all_plans), record)
             rows.append(row.updated({"tone": "quiet"}) if event.sequence in folded else row)
     return tuple(rows)
+
+
+def _without_paging(row: TimelineRow, record: IncidentRecord) -> TimelineRow:
+    """Do not claim that a responder was called for an incident whose pages trial mode has withheld."""
+    is_withheld = row.title == ESCALATED and record.latest("page.withheld") is not None
+    return row.updated({"title": "Needs a responder"}) if is_withheld else row
 
 
 def timeline_row(event: Event, plans: Sequence[Plan] = ()) -> TimelineRow:

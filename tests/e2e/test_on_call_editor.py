@@ -96,7 +96,7 @@ def test_an_admin_connects_a_mail_server_confirms_an_address_and_disconnects(own
         press(page, "Save")
         expect(dialog).to_have_count(0)
         press(page, "Send a test page")
-        expect(page.locator(".addresses li").first).to_have_text("Email ana@example.com Accepted a test page")
+        expect(page.locator(".addresses li").first).to_have_text("Email ana@example.com Test page sent")
         assert smtp.recipients == ["ana@example.com"]
     expect(page.locator("[data-dialog=connect-mail] [name=password]")).to_have_value("")
     assert (axe(page), page.evaluate("document.documentElement.scrollWidth")) == ([], 390)

@@ -110,7 +110,7 @@ async def test_a_mail_has_every_link_of_a_storm(tmp_path, mailpit):
 async def test_a_mail_that_the_server_rejects_is_not_delivered(mailpit, wrong, code):
     smtp, api = mailpit
     failure = await Channel(mail_url(smtp, **wrong)).send(PAGE)
-    assert (failure, isinstance(failure, Refusal), mails(api)) == (f"the mail server answered {code}", False, [])
+    assert (str(code) in failure, isinstance(failure, Refusal), mails(api)) == (True, False, [])
 
 
 async def test_the_form_for_a_mail_server_works_with_special_characters_in_the_password(mailpit):

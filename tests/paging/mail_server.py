@@ -25,6 +25,8 @@ class _Session(StreamRequestHandler):
                     list(iter(self.rfile.readline, b".\r\n"))
                     self.server.recipients += recipients
                     self.reply("250 done")
+                case "QUIT":
+                    self.reply(self.server.farewell)
                 case _:
                     self.reply("250 done")
 
@@ -45,6 +47,7 @@ def mail_server(user, password):
     """Yield the server. Its `recipients` are those of the accepted mails."""
     with ThreadingTCPServer(("127.0.0.1", 0), _Session) as server:
         server.credentials, server.recipients, server.logins = [user, password], [], 0
+        server.farewell = "221 bye"
         server.port = str(server.server_address[1])
         thread = threading.Thread(target=server.serve_forever, args=(0.01,))
         thread.start()

@@ -1,5 +1,7 @@
 """Phone numbers and email addresses in the routes are paged once Twilio and a mail server are connected."""
 
+import asyncio
+import ssl
 from dataclasses import replace
 from datetime import timedelta
 from unittest.mock import patch
@@ -8,7 +10,7 @@ import pytest
 
 from incident_commander.access.accounts import Accounts
 from incident_commander.domain.settings import Settings
-from incident_commander.paging.channels import BadChannel, Channel
+from incident_commander.paging.channels import BadChannel, Channel, Message
 from incident_commander.paging.channels.addresses import BadAddress, normalised_entry
 from incident_commander.paging.personal.connecting import connect, send_provider_test, template_names
 from incident_commander.paging.personal.providers import MailServer, TwilioSender
@@ -16,10 +18,11 @@ from incident_commander.paging.personal.service import LastChannel, PersonalChan
 from incident_commander.paging.routes.documents import routes_of
 from incident_commander.paging.routes.routing import Routing
 from incident_commander.paging.routes.unconnected import unconnected_warning
+from incident_commander.paging.template_failures import template_failures
 from incident_commander.paging.tested_addresses import read_tested
 from incident_commander.views.on_call.addresses import address_rows, provider_rows
 
-from ..mock_twilio import NUMBER, SID, TOKEN, mock_twilio
+from ..mock_twilio import NUMBER, SID, mock_twilio
 from .mail_server import mail_server
 from .team import team
 
@@ -43,7 +46,15 @@ USER, PASSWORD = "pager+%41@example.com", " s3cret %41+&=/?#@:{email}ü'\""
 
 
 @pytest.fixture
-async def shop(tmp_path):
+def twilio(tmp_path, monkeypatch):
+    with mock_twilio(tmp_path) as mock:
+        mock.use(monkeypatch)
+        mock.token = TWILIO.token
+        yield mock
+
+
+@pytest.fixture
+async def shop(tmp_path, twilio):
     async with team(tmp_path, ROUTES) as made:
         made.routing = made.notifications.routing
         made.personal = PersonalChannels(made.database, made.routing, Settings())
@@ -59,6 +70,11 @@ def smtp():
 
 def contacts(routing, name):
     return [(each.after / timedelta(minutes=1), *each.channels) for each in routing.named[name].contacts]
+
+
+async def providers(shop):
+    async with shop.database.read() as unit:
+        return provider_rows(shop.personal.templates, shop.routing.directory, await template_failures(unit))
 
 
 async def statuses(shop, name, *, is_admin=True):
@@ -127,10 +143,7 @@ async def test_an_existing_template_serves_until_twilio_is_connected_and_keeps_i
     await shop.personal.put_template("SMS", "json://sms.example/{phone}", "admin")
     await shop.personal.add_address("dee", "SMS", "+14155550199")
     assert contacts(shop.routing, "dee") == [(0, "dee: SMS (personal)"), (2, "dee: SMS")]
-    assert (
-        "Texts use the channel template SMS."
-        in provider_rows(shop.personal.templates, shop.routing.directory)[0].status
-    )
+    assert "Texts use the channel template SMS." in (await providers(shop))[0].status
     await connect(shop.personal, TWILIO, "admin")
     assert await template_names(shop.personal, "twilio") == ["SMS 2", "Call"]
     assert shop.personal.templates["SMS"].url == "json://sms.example/{phone}"
@@ -151,7 +164,7 @@ async def test_disconnecting_names_those_who_lose_their_last_channel(shop):
 async def test_a_saved_secret_is_never_shown_and_is_kept_only_for_the_same_server(shop, smtp):
     await connect(shop.personal, TWILIO, "admin")
     await connect(shop.personal, smtp.form, "admin")
-    twilio, mail = provider_rows(shop.personal.templates, shop.routing.directory)
+    twilio, mail = await providers(shop)
     assert "s3cret" not in f"{twilio}{mail}"
     assert MailServer(**{name: each for name, each in mail.settings.items() if name != "test_to"}) == replace(
         smtp.form, password=""
@@ -173,7 +186,7 @@ async def test_a_test_page_arrives_by_mail_and_confirms_the_address(shop, smtp):
     with patch.object(Channel, "send", REAL_SEND):
         await shop.notifications.send_test("fay", "admin")
         assert smtp.recipients == ["Fay+pages@example.com"]
-        assert await statuses(shop, "fay", is_admin=False) == [("Email", "accepted")]
+        assert await statuses(shop, "fay", is_admin=False) == [("Email", "sent")]
         assert await statuses(shop, "eli", is_admin=False) == [("Email", "never"), ("Text", "skipped")]
         smtp.credentials[1] = "changed"
         await shop.notifications.send_test("fay", "admin")
@@ -183,21 +196,70 @@ async def test_a_test_page_arrives_by_mail_and_confirms_the_address(shop, smtp):
 async def test_settings_that_fail_their_test_are_not_saved(shop, smtp):
     with patch.object(Channel, "send", REAL_SEND):
         await connect(shop.personal, smtp.form, "admin", test_to="ada@example.com")
-        with pytest.raises(
-            BadChannel, match="nothing was saved, because the test failed: the mail server answered 535"
-        ):
+        with pytest.raises(BadChannel, match="nothing was saved, because the mail server rejected the login with 535"):
             await connect(shop.personal, replace(smtp.form, password="wrong"), "admin", test_to="ada@example.com")
         await send_provider_test(shop.personal, "email", "bo@example.com")
     assert smtp.recipients == ["ada@example.com", "bo@example.com"]
 
 
-async def test_a_test_page_is_a_text_and_a_call_from_the_connected_number(shop, tmp_path, monkeypatch):
-    with mock_twilio(tmp_path) as twilio, patch.object(Channel, "send", REAL_SEND):
-        twilio.use(monkeypatch)
-        with pytest.raises(BadChannel, match="nothing was saved, because the test failed: it answered 401"):
-            await connect(shop.personal, TwilioSender(SID, "wrong", NUMBER), "admin", test_to="+14155550199")
-        await connect(shop.personal, TwilioSender(SID, TOKEN, NUMBER), "admin")
+async def test_a_test_page_is_a_text_and_a_call_from_the_connected_number(shop, twilio):
+    with patch.object(Channel, "send", REAL_SEND):
+        with pytest.raises(BadChannel, match="nothing was saved, because Twilio rejected the account SID or the auth"):
+            await connect(shop.personal, TwilioSender(SID, "wrong", NUMBER), "admin")
+        assert not shop.personal.templates
+        await connect(shop.personal, TWILIO, "admin")
+        assert twilio.sent == []
         await shop.notifications.send_test("dee", "admin")
     sent = sorted((each.is_call, each.fields["From"], each.to) for each in twilio.sent)
     assert sent == [(False, NUMBER, "+14155550123"), (True, NUMBER, "+14155550123")]
-    assert await statuses(shop, "dee") == [("Text +14155550123", "accepted"), ("Call +14155550123", "accepted")]
+    assert await statuses(shop, "dee") == [("Text +14155550123", "sent"), ("Call +14155550123", "sent")]
+
+
+@pytest.mark.parametrize(
+    ("changes", "problem"),
+    [
+        ({"encryption": "starttls"}, "does not offer STARTTLS on this port; check the port and the encryption"),
+        ({"encryption": "ssl"}, "does not accept TLS on this port; check the port and the encryption"),
+        ({"password": "wrong"}, "check the user and the password"),
+    ],
+)
+async def test_wrong_mail_settings_are_explained_when_connecting_and_when_sending(shop, smtp, changes, problem):
+    form = replace(smtp.form, **changes)
+    with pytest.raises(BadChannel, match=f"nothing was saved, because .*{problem}"):
+        await connect(shop.personal, form, "admin")
+    channel = Channel(form.urls()["email"].replace("{email}", "ana@example.com"))
+    assert problem in await REAL_SEND(channel, Message("Down", "It is down.", "high"))
+
+
+async def test_an_untrusted_certificate_is_explained(shop, smtp, tmp_path):
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(tmp_path / "twilio.pem")  # it is for another host
+    async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1", 0, ssl=tls) as server:
+        form = replace(smtp.form, encryption="ssl", port=str(server.sockets[0].getsockname()[1]))
+        with pytest.raises(
+            BadChannel, match="cannot be encrypted, because the mail server's certificate is not trusted"
+        ):
+            await connect(shop.personal, form, "admin")
+
+
+async def test_an_unusual_answer_to_quit_does_not_fail_the_login(shop, smtp):
+    smtp.farewell = "250 done"
+    await connect(shop.personal, smtp.form, "admin")
+    assert (smtp.logins, smtp.recipients) == (1, [])
+
+
+async def test_the_panel_shows_the_last_failure_until_the_provider_is_connected_again(shop, twilio):
+    await connect(shop.personal, TWILIO, "admin")
+    twilio.token = "c" * 32
+    send = Channel.send
+
+    async def through_twilio(channel, message):
+        return await (REAL_SEND if channel.twilio else send)(channel, message)
+
+    with patch.object(Channel, "send", through_twilio):
+        await shop.fire("Errors")
+    row, _ = await providers(shop)
+    assert row.problem.endswith("Twilio answered 401 (Unauthorized); check the account SID and the auth token.")
+    assert "Connected" not in row.status
+    await connect(shop.personal, replace(TWILIO, token=twilio.token), "admin")
+    assert (await providers(shop))[0].problem == ""

@@ -11,6 +11,7 @@ from incident_commander.domain.record import IncidentRecord
 from incident_commander.paging.decisions.upcoming import upcoming_page
 from incident_commander.paging.trial_mode.switch import BadEnd, TrialModeSwitch
 from incident_commander.views.pages.reading import Pages
+from incident_commander.views.timeline import timeline_rows
 from incident_commander.views.trial_mode import withheld_rows
 
 from ..api.operations import MockedOperations
@@ -293,3 +294,13 @@ async def test_real_alerts_that_were_acknowledged_with_a_declared_incident_page_
         await shop.merge("Declared", "Locks")
         await shop.acknowledge("Declared")
         assert await shop.wait(10 * DAY) == []
+
+
+async def test_the_timeline_does_not_say_that_a_responder_was_called(tmp_path):
+    async with in_trial(tmp_path) as shop:
+        await shop.fire("errors")
+        incident = await shop.incident("errors")
+        async with shop.database.read() as unit:
+            events = await unit.ledger.of_incident(incident.id)
+    rows = timeline_rows(IncidentRecord(incident, tuple(events)))
+    assert [each.title for each in rows if "responder" in each.title] == ["Needs a responder"]

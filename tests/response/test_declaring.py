@@ -102,3 +102,10 @@ async def test_joining_an_acknowledged_incident_pages_only_if_the_declaration_is
     assert await on_call.wait(60) == ["ana: CRITICAL, now worse, needs you"]
     await on_call.resolve("errors")
     assert (await on_call.incident("errors")).ended_at is None
+
+
+async def test_a_declaration_outside_working_hours_says_how_long_it_waits(tmp_path):
+    waiting = '[[routes]]\nseverities = "medium"\nhours = ["Mon 10:00-24:00 UTC", "Tue 00:00-09:00 UTC"]\nnotify = []\n'
+    async with team(tmp_path, waiting + ROUTES) as on_call:
+        found = await declared(on_call, severity="medium")
+    assert found.paging == "Nobody is paged now, because the route holds this incident until 02 Jan 09:00 UTC."

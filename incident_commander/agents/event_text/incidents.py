@@ -14,11 +14,12 @@ from ...domain.texts.stored_reasons import current_wording, reason_of
 from ...domain.trial_mode import WithheldPage
 from .base import EventText, Tone, capitalised, text_field
 
+ESCALATED = "Escalated to a responder"
 _STATUSES: dict[str, tuple[str, Tone]] = {
     "open": ("Reopened", "mark"),
     "awaiting_approval": ("Waiting for approval", "warn"),
     "resolved": ("Resolved", "good"),
-    "escalated": ("Escalated to a responder", "warn"),
+    "escalated": (ESCALATED, "warn"),
     "closed": ("Closed", "mark"),
 }
 _ALERT_CHANGES: dict[EventKind, tuple[str, Tone]] = {

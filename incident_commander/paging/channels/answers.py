@@ -14,12 +14,15 @@ from http import HTTPStatus
 from http.client import responses
 from types import SimpleNamespace
 from typing import Any
+from urllib.parse import urlsplit
 
 import requests
 from urllib3.exceptions import InvalidHeader
 from urllib3.util import Retry
 
+from .mail_failures import NO_STARTTLS, reply_failure, session_failure
 from .smtp_login import Smtp
+from .twilio import API_HOST
 
 _ABOUT_THE_MESSAGE = frozenset({400, 413, 414, 422, 431})
 _REMEDIES = {
@@ -27,6 +30,10 @@ _REMEDIES = {
     (400,): "it rejected either the message or a value in its URL",
     (401, 403): "check the credentials and the recipients in its URL",
     (404, 410): "check its URL",
+}
+_TWILIO_REMEDIES = {
+    (400,): "check both phone numbers, and that the account may send to that country",
+    (401, 403, 404): "check the account SID and the auth token",
 }
 _UNEXPLAINED = "it did not accept the message; check that it is reachable and that its credentials are valid"
 _SMTP_FIRST_ERROR, _SMTP_SEND_DATA, _SMTP_TOO_LARGE, _SMTP_FIRST_PERMANENT = 400, 354, 552, 500
@@ -113,8 +120,10 @@ def _request(function: str, *arguments: Any, **options: Any) -> requests.Respons
 
 def _http_failure(response: requests.Response) -> str:
     status = response.status_code
-    remedy = next((f"; {remedy}" for statuses, remedy in _REMEDIES.items() if status in statuses), "")
-    reason = f"it answered {status} ({responses.get(status, 'unknown status')}){remedy}"
+    is_twilio = urlsplit(response.url or "").hostname == API_HOST
+    service, remedies = ("Twilio", _TWILIO_REMEDIES) if is_twilio else ("it", _REMEDIES)
+    remedy = next((f"; {remedy}" for statuses, remedy in remedies.items() if status in statuses), "")
+    reason = f"{service} answered {status} ({responses.get(status, 'unknown status')}){remedy}"
     # A web application firewall that objects to a message's text answers with a web page.
     is_blocked = status == HTTPStatus.FORBIDDEN and "html" in response.headers.get("content-type", "")
     if status in _ABOUT_THE_MESSAGE or is_blocked:
@@ -134,7 +143,22 @@ class _Smtp(Smtp):
         try:
             return super().connect(*arguments, **options)
         except OSError as error:
-            _seen().failures.append(f"the mail server could not be reached ({type(error).__name__})")
+            _seen().failures.append(session_failure(error))
+            raise
+
+    def starttls(self, *arguments: Any, **options: Any) -> tuple[int, bytes]:
+        try:
+            return super().starttls(*arguments, **options)
+        except OSError as error:
+            is_missing = isinstance(error, smtplib.SMTPNotSupportedError)
+            _seen().failures.append(NO_STARTTLS if is_missing else session_failure(error))
+            raise
+
+    def login(self, *arguments: Any, **options: Any) -> tuple[int, bytes]:
+        try:
+            return super().login(*arguments, **options)
+        except OSError as error:
+            _seen().failures.append(session_failure(error))
             raise
 
     def getreply(self) -> tuple[int, bytes]:
@@ -145,7 +169,7 @@ class _Smtp(Smtp):
         seen.has_succeeded |= is_about_data and code < _SMTP_FIRST_ERROR
         if code >= _SMTP_FIRST_ERROR:
             is_refusal = code == _SMTP_TOO_LARGE or (is_about_data and code >= _SMTP_FIRST_PERMANENT)
-            seen.failures.append((Refusal if is_refusal else str)(f"the mail server answered {code}"))
+            seen.failures.append((Refusal if is_refusal else str)(reply_failure(code)))
         return code, text
 
 

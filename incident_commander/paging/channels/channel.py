@@ -83,12 +83,14 @@ class Channel:
     Attributes:
         person: The person who owns the channel, or an empty string for a shared channel.
         is_later_contact: Whether the channel is used only if the person does not respond on their first channels.
+        template: The name of the channel template that the channel was made from, if any.
         twilio: The account and the recipients of a Twilio channel, or None for any other channel.
 
     Raises:
         BadChannel: Apprise does not support the URL.
     """
 
+    template = ""
     twilio: TwilioLine | None = None
 
     def __init__(self, url: str, number: int = 1, timeout_seconds: float = TIMEOUT_SECONDS) -> None:
@@ -178,6 +180,7 @@ class Channel:
             subject=_without_mentions(message.subject) if is_title_plain else self._plain(message.subject),
             body="\n".join(self._line(line) for line in message.body.split("\n")),
             footer=self._plain(message.footer),
+            note=self._plain(message.note),
         )
 
     def _line(self, line: str) -> str:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from apprise import NotifyBase
 from apprise.common import OverflowMode
 from apprise.plugins.ntfy import NotifyNtfy
+from apprise.plugins.twilio import NotifyTwilio
 from apprise.plugins.wechat import NotifyWeChat
 from apprise.plugins.wecombot import NotifyWeComBot
 from apprise.plugins.workflows import NotifyWorkflows
@@ -20,6 +21,8 @@ SMS_CHARACTERS = 500
 
 If a message is too long for such a service, only the subject and one link are sent.
 """
+MAX_NOTE_CHARACTERS = 200
+"""How much of a person's message a text or a call includes."""
 _SHORTEST_SUBJECT = 40
 _MOST_BYTES = {NotifyNtfy: 4095, NotifyWeComBot: 2048, NotifyWeChat: 2048, NotifyWorkflows: 8000}
 """The size limits of the services that count bytes. Apprise knows the other limits, in characters.
@@ -65,6 +68,7 @@ class Message:
         footer: The line with the acknowledgement link. It is placed before the first line that has another link, and is
             preserved when the body is shortened.
         link: The most important URL, for channels that have room only for the subject and a link.
+        note: What a person wrote to the recipient, for channels that leave out the body.
         prompt: Set if the message is a page that can be answered through Twilio.
     """
 
@@ -78,6 +82,7 @@ class Message:
     footer: str = ""
     link: str = ""
     prompt: Prompt | None = None
+    note: str = ""
 
 
 def fitted(message: Message, service: NotifyBase) -> tuple[str, str]:
@@ -86,7 +91,8 @@ def fitted(message: Message, service: NotifyBase) -> tuple[str, str]:
     Otherwise, the service would reject or truncate a long message, and the links would be lost.
     """
     if _is_call(service):
-        return message.subject, "This is Incident Commander. Use the link in your messages to acknowledge."
+        note = f"{message.note.rstrip('.')}. " if message.note else ""
+        return message.subject, f"This is Incident Commander. {note}Use the link in your messages to acknowledge."
     title, whole = _title(message, service), _whole(message)
     if _has_room(service, title, whole):
         return title, whole
@@ -95,8 +101,7 @@ def fitted(message: Message, service: NotifyBase) -> tuple[str, str]:
     if service.overflow_mode == OverflowMode.SPLIT and _most_bytes(service) is None:
         return title, whole
     if service.body_maxlen <= SMS_CHARACTERS:
-        line = cut(message.subject, max(_SHORTEST_SUBJECT, service.body_maxlen - len(message.link) - 1))
-        return "", f"{line}\n{message.link}".strip()
+        return "", _short_text(message, service)
     return title, _shortened(message, lambda body: _has_room(service, title, body))
 
 
@@ -107,6 +112,16 @@ def fits(message: Message, service: NotifyBase) -> bool:
     """
     is_summary = _is_call(service) or (service.body_maxlen <= SMS_CHARACTERS and not message.urgent)
     return is_summary or _has_room(service, _title(message, service), _whole(message))
+
+
+def _short_text(message: Message, service: NotifyBase) -> str:
+    """Return the subject, the note and the link. Twilio joins the segments of a long text, so its note is not cut."""
+    room = max(_SHORTEST_SUBJECT, service.body_maxlen - len(message.link) - 1)
+    if isinstance(service, NotifyTwilio):
+        lines = [cut(message.subject, room), message.note]
+    else:
+        lines = [cut(f"{message.subject}\n{message.note}".strip(), room)]
+    return "\n".join(filter(None, (*lines, message.link)))
 
 
 def _has_room(service: NotifyBase, title: str, body: str) -> bool:

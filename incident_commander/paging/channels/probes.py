@@ -1,8 +1,8 @@
 """Runs the checks on a notification channel that do not require sending a message."""
 
-import smtplib
 import socket
 import ssl
+from contextlib import closing, suppress
 from functools import partial
 from typing import NamedTuple
 from urllib.request import getproxies, proxy_bypass
@@ -10,6 +10,7 @@ from urllib.request import getproxies, proxy_bypass
 from apprise import NotifyBase
 from apprise.plugins.email import NotifyEmail
 
+from .mail_failures import NO_STARTTLS, session_failure
 from .smtp_login import Smtp, SmtpOverTls
 
 CONNECT_SECONDS = 5
@@ -49,19 +50,21 @@ def _log_in(mail: NotifyEmail) -> Probed:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     connect = partial(SmtpOverTls, context=context) if mail.secure_mode == "ssl" else Smtp
     try:
-        with connect(mail.smtp_host, mail.port or 0, timeout=CONNECT_SECONDS) as session:
+        with closing(connect(mail.smtp_host, mail.port or 0, timeout=CONNECT_SECONDS)) as session:
+            session.ehlo_or_helo_if_needed()
             if mail.secure_mode == "starttls":
+                if not session.has_extn("starttls"):
+                    return Probed(NO_STARTTLS)
                 session.starttls(context=context)
-            if not (mail.user and mail.password):
-                return Probed()
-            session.login(mail.user, mail.password)
-            return Probed(proved=True)
-    except smtplib.SMTPAuthenticationError as error:
-        return Probed(f"the mail server rejected the login with {error.smtp_code}; check the user and the password")
-    except smtplib.SMTPException as error:
-        return Probed(f"the mail server refused the session ({type(error).__name__}); check the URL's port and mode")
+            try:
+                if mail.user and mail.password:
+                    session.login(mail.user, mail.password)
+            finally:
+                with suppress(OSError):  # the answer to QUIT says nothing about whether mail can be sent
+                    session.quit()
     except (OSError, UnicodeError, OverflowError) as error:
-        return _unreached(error)
+        return Probed(session_failure(error))
+    return Probed(proved=bool(mail.user and mail.password))
 
 
 def _unreached(error: Exception) -> Probed:

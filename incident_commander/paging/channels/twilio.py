@@ -14,14 +14,15 @@ from apprise.plugins.twilio import NotifyTwilio, TwilioMessageMode
 from ...domain.texts.wording import counted, one_line
 from .message import Message, Prompt, cut
 
+API_HOST = "api.twilio.com"
 ACKNOWLEDGE_KEY, ESCALATE_KEY = "1", "3"
 """The keys are not next to each other, so that a sleepy thumb does not press the wrong one."""
 MAX_SUBJECT_CHARACTERS = 120
 MAX_NAMED_INCIDENTS = 10
 MAX_TEXT_CHARACTERS = 160
 """The room for subjects in a text message. With the link and the instruction, it usually takes two SMS segments."""
-MAX_SPOKEN_CHARACTERS = 2500
-"""The room for subjects in a call. Twilio accepts 4,000 characters of TwiML."""
+MAX_SPOKEN_CHARACTERS = 2200
+"""The room for subjects in a call. Twilio accepts 4,000 characters of TwiML, and an escaped note can take 1,000."""
 RING_SECONDS = 40
 KEY_WAIT_SECONDS = 8
 _KEYS = f"Press {ACKNOWLEDGE_KEY} to acknowledge, or {ESCALATE_KEY} to escalate."
@@ -70,7 +71,7 @@ class TwilioLine:
 
     def fields(self, message: Message, prompt: Prompt) -> dict[str, str]:
         """Return the form fields of the request that sends a page which can be answered."""
-        lines = list(prompt.subjects)
+        lines = [*prompt.subjects, message.note] if message.note else list(prompt.subjects)
         if prompt.unnamed:
             lines.append(f"Your answer will not apply to {counted(prompt.unnamed, 'other incident')}.")
         if self.is_call:

@@ -14,7 +14,17 @@ from ...domain.record import IncidentRecord
 from ...domain.responders import ResponderRequest
 from ...domain.texts.model_texts import for_message
 from ...store import Unit
-from ..incident_text import body_of, line_of, page_of, phase_of, request_line, request_subject, subject_of, why_paged
+from ..incident_text import (
+    body_of,
+    line_of,
+    page_of,
+    phase_of,
+    request_line,
+    request_note,
+    request_subject,
+    subject_of,
+    why_paged,
+)
 from ..routes.routing import Recipient, Routing, first_channels
 from .due_pages import DuePage, PagingPlan
 from .history import Condition, History
@@ -230,7 +240,8 @@ async def written(
         )
         if each.request is not None:
             subject, line = request_subject(each.request, incident), request_line(each.request)
-            notification = notification.updated({"audience": "on_call", "subject": subject, "line": line})
+            texts = {"subject": subject, "line": line, "note": request_note(each.request)}
+            notification = notification.updated({"audience": "on_call", **texts})
         if each.resets_pager:
             text = "This incident is still active. It is resolved and triggered again so that you get a new page."
             notification = notification.updated({"ending": True, "subject": "Paging again", "body": text, "line": text})

@@ -1,7 +1,7 @@
 """Says in a sentence who is paged first for an alert, or why nobody is."""
 
 from collections.abc import Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from ...domain.alert import URGENT, Alert
@@ -19,6 +19,8 @@ from .due_pages import page
 from .histories import paging_inputs
 
 _MAX_NAMES = 5
+_WEEK = timedelta(weeks=1)
+"""The time after which the hours of all routes repeat."""
 
 
 class Outlook(NamedTuple):
@@ -73,7 +75,23 @@ def _outlook(condition: Condition, routing: Routing, silences: Sequence[Silence]
         return Outlook(True, "This notifies the channels that get every incident.")
     if routing.file is None:
         return _nobody("no routes or channels are set up")
-    return _nobody("a route mutes this incident") if all(each.mutes for each in routes) else _later(chains[0])
+    return _muted(condition, routing, now) if all(each.mutes for each in routes) else _later(chains[0])
+
+
+def _muted(condition: Condition, routing: Routing, now: datetime) -> Outlook:
+    """Describe a muted alert. If its routes mute only during certain hours, say when it stops waiting."""
+    at = now
+    while at < now + _WEEK:
+        routes = routing.routes_for(condition.criteria, at)
+        if not all(each.mutes for each in routes):
+            return Outlook(
+                False, f"Nobody is paged now, because the route holds this incident until {at:%d %b %H:%M} UTC."
+            )
+        ends = [end for route in routes for hours in route.hours or () if (end := hours.until(at))]
+        if not ends:
+            break
+        at = min(ends)
+    return _nobody("a route mutes this incident")
 
 
 def _later(chain: Chain) -> Outlook:

@@ -9,6 +9,7 @@ from ...domain.event import INSTALLATION
 from ...domain.notification import Delivery, Notification
 from ...domain.texts.wording import counted
 from ..channels import Message
+from ..channels.message import MAX_NOTE_CHARACTERS, cut
 
 Waiting = Mapping[int, tuple[Notification, Delivery]]
 """The messages that are waiting for one channel, keyed by number, oldest first."""
@@ -88,7 +89,7 @@ def message_of(
     """Combine notifications into one message.
 
     The combined message lists the newest notification for each incident. The most severe incidents come first, and
-    ended incidents come last.
+    ended incidents come last. The latest notice about trial mode is always in the subject.
 
     Args:
         ops: The URL of /ops.
@@ -106,16 +107,18 @@ def message_of(
         for each in listed
     ]
     first = listed[0]
+    note = cut(" ".join(dict.fromkeys(each.note for each in notifications if each.note)), MAX_NOTE_CHARACTERS)
     if len(listed) == 1:
         key = "" if first.incident_id == INSTALLATION else first.incident_id
         footer = f"Acknowledge: {links[0]}" if links[0] else ""
         message = first.subject, first.body, first.severity, first.urgent, first.ending, key, first.acknowledging
-        return Message(*message, footer=footer, link=links[0] or first.link)
+        return Message(*message, footer=footer, link=links[0] or first.link, note=note)
     subject = _subject_of_list(listed)
 
     def written(*, in_detail: bool) -> Message:
         body = "\n\n".join(_entry(each, link, in_detail=in_detail) for each, link in zip(listed, links, strict=True))
-        return Message(subject, body, first.severity, any(each.urgent for each in listed), first.ending, link=ops)
+        urgent = any(each.urgent for each in listed)
+        return Message(subject, body, first.severity, urgent, first.ending, link=ops, note=note)
 
     detailed = written(in_detail=len(listed) <= MOST_IN_DETAIL)
     return detailed if fits(detailed) else written(in_detail=False)
@@ -124,17 +127,21 @@ def message_of(
 def _subject_of_list(listed: Sequence[Notification]) -> str:
     """Return the subject of a list of incidents, of notices such as changed shifts, or of both."""
     incidents = [each for each in listed if each.incident_id != INSTALLATION]
+    trial = next((each for each in listed if each.is_trial_notice), None)
     if not incidents:
-        return f"{listed[0].subject}, and {counted(len(listed) - 1, 'other notice')}"
+        return f"{(trial or listed[0]).subject}, and {counted(len(listed) - 1, 'other notice')}"
     asking = sum(each.audience == "on_call" and not each.ending for each in incidents)
     ended = sum(each.ending for each in incidents)
     counts = ((asking, "need you"), (len(incidents) - asking - ended, "for information"), (ended, "over"))
     told = ", ".join(f"{count} {what}" for count, what in counts if count)
     notices = f" and {counted(len(listed) - len(incidents), 'notice')}" if len(incidents) < len(listed) else ""
-    return f"{listed[0].severity.upper()}: {counted(len(incidents), 'incident')} ({told}){notices}"
+    subject = f"{listed[0].severity.upper()}: {counted(len(incidents), 'incident')} ({told}){notices}"
+    return f"{trial.subject}. {subject}" if trial else subject
 
 
 def _topic(notification: Notification) -> IncidentId | str:
+    if notification.is_trial_notice:
+        return "trial mode"
     return notification.subject if notification.incident_id == INSTALLATION else notification.incident_id
 
 

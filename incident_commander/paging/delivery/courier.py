@@ -299,7 +299,8 @@ async def _logged(channel: Channel, work: Callable[[], Awaitable[None]]) -> None
 
 
 def _brief(notification: Notification) -> Notification:
-    return notification.updated({"body": f"Incident: {notification.link}"}) if notification.link else notification
+    brief = {"body": f"Incident: {notification.link}", "note": ""}
+    return notification.updated(brief) if notification.link else notification
 
 
 def _apart_from(batch: Mapping[int, Notification], due: set[int], waiting: Waiting) -> set[int]:

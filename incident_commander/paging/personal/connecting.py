@@ -7,6 +7,7 @@ from ..channels import BadChannel, Message
 from ..channels.addresses import Method, normalised_recipient
 from ..routes.unconnected import NOT_CONNECTED
 from ..trial import SUBJECT
+from .credentials import credentials_problem
 from .providers import METHODS, MailServer, Provider, TwilioSender
 from .service import PersonalChannels
 from .templates import Template, senders_of
@@ -22,7 +23,7 @@ def provider_templates(templates: Mapping[str, Template], provider: Provider) ->
 
 
 async def connect(channels: PersonalChannels, entered: TwilioSender | MailServer, by: str, test_to: str = "") -> None:
-    """Connect a provider, or change its settings. Raises BadChannel or BadAddress, and changes nothing then.
+    """Check and save the settings of a provider. Raises BadChannel or BadAddress, and changes nothing then.
 
     Args:
         test_to: A phone number or an email address that must accept a test page before the settings are saved.
@@ -36,7 +37,10 @@ async def connect(channels: PersonalChannels, entered: TwilioSender | MailServer
         for method, url in urls.items()
     }
     method, first = next(iter(templates.items()))
-    if test_to and (failure := await _send_test(first, method, test_to)):
+    recipient = test_to and normalised_recipient(method, test_to)
+    if problem := await credentials_problem(first.example_channel()):
+        raise BadChannel(f"nothing was saved, because {problem}")
+    if recipient and (failure := await first.channel(recipient).send(_TEST)):
         raise BadChannel(f"nothing was saved, because the test failed: {failure}")
     await channels.put_templates(list(templates.values()), by)
 
@@ -46,7 +50,10 @@ async def send_provider_test(channels: PersonalChannels, method: Method, recipie
     await channels.load()
     if (template := senders_of(channels.templates.values()).get(method)) is None:
         raise BadChannel(NOT_CONNECTED[method])
-    if failure := await _send_test(template, method, recipient):
+    channel = template.channel(normalised_recipient(method, recipient))
+    failure = await channel.send(_TEST)
+    await channels.note_result(channel, failure)
+    if failure:
         raise BadChannel(f"the test failed: {failure}")
 
 
@@ -56,10 +63,6 @@ async def template_names(channels: PersonalChannels, provider: Provider) -> list
     if not (templates := provider_templates(channels.templates, provider)):
         raise BadChannel(NOT_CONNECTED[METHODS[provider][0]])
     return [each.name for each in templates.values()]
-
-
-async def _send_test(template: Template, method: Method, recipient: str) -> str:
-    return await template.channel(normalised_recipient(method, recipient)).send(_TEST)
 
 
 def _unused_name(method: Method, templates: Mapping[str, Template]) -> str:

@@ -23,7 +23,8 @@ from ..routes.directory import Account
 from ..routes.routing import Routing
 from ..routes.unconnected import some_people
 from ..service import Notifications
-from ..tested_addresses import record_test
+from ..template_failures import forget_failures, note_result
+from ..tested_addresses import LastTest, record_test
 from ..trial import SUBJECT, count_test
 from .stored import Address, Device, Entry, ExpiredDevice, Stored
 from .templates import Template, senders_of
@@ -189,12 +190,19 @@ class PersonalChannels:
         entry = _entry(self.entries(account), entry_id)
         count_test(self._tested_at, [(account, entry.id)], entry.name, self._database.now())
         body = "You sent this page to test that Incident Commander can reach you. You do not need to do anything."
-        failure = await self._channel(account, entry).send(Message(SUBJECT, body, "critical"))
+        channel, began_at = self._channel(account, entry), self._database.now()
+        failure = await channel.send(Message(SUBJECT, body, "critical"))
         async with self._database.write() as unit:
             await record(unit, account, account, f"{_kind(entry)} tested", f"{entry.name}: {failure or 'accepted'}")
             if tested := self._address(entry):
-                await record_test(self._database, unit, tested[1], accepted=not failure)
+                await record_test(self._database, unit, tested[1], LastTest.of_attempt(failure, began_at))
+                await note_result(unit, channel, failure, began_at)
         return failure
+
+    async def note_result(self, channel: Channel, failure: str) -> None:
+        """Store whether the service of a template's channel took a message."""
+        async with self._database.write() as unit:
+            await note_result(unit, channel, failure, self._database.now())
 
     async def put_template(self, name: str, url: str, by: str) -> None:
         """Add a channel template, or replace the URL of the one with this name."""
@@ -211,6 +219,7 @@ class PersonalChannels:
                     raise BadChannel(f"{old.name} has a different placeholder; keep it, or choose another name")
                 await record(unit, by, template.name, f"channel template {'changed' if old else 'added'}")
             await stored.put_templates(templates | {each.name: each for each in added})
+            await forget_failures(unit, [each.name for each in added])
 
     async def remove_template(self, name: str, by: str, *, confirmed: bool = False) -> None:
         """Remove one channel template, as `remove_templates` does."""

@@ -69,7 +69,11 @@ class Template:
                 "the URL must contain exactly one of {phone}, {email} and {id}, either as a whole part of its path "
                 "or as the value of its parameter `to`"
             )
-        self.channel(_RECIPIENTS[self._placeholder].example)
+        self.example_channel()
+
+    def example_channel(self) -> Channel:
+        """Create a channel for checks that send nothing."""
+        return self.channel(_RECIPIENTS[self._placeholder].example)
 
     def normalised(self, recipient: str) -> str:
         """Return a recipient without the spaces and punctuation that people write in phone numbers."""
@@ -88,7 +92,7 @@ class Template:
             raise BadChannel(
                 f"Apprise does not accept the URL of {self.name}; compare it with https://appriseit.com/services/"
             ) from None
-        channel.name = self.channel_name
+        channel.name, channel.template = self.channel_name, self.name
         return channel
 
     @property

@@ -32,11 +32,16 @@ async def with_report(unit: Unit, page: SentPage, number: str, status: str, erro
         return page
     page = page.updated({"missed": (*page.missed, number)})
     if set(page.missed) >= set(page.numbers):
-        outcome, reason = report
-        reason += f" (Twilio error {error_code[:8]})." if error_code.isdecimal() else "."
+        outcome, reason = report[0], f"{missed_reason(page, status, error_code)}."
         for incident in page.incidents:
             await _note_missed(unit, page, incident, outcome, reason, now)
     return page
+
+
+def missed_reason(page: SentPage, status: str, error_code: str) -> str:
+    """Explain a status that means that a page was missed, in a sentence without its full stop."""
+    _, reason = (_CALL_REPORTS if page.is_call else _TEXT_REPORTS)[status]
+    return f"{reason} (Twilio error {error_code[:8]})" if error_code.isdecimal() else reason
 
 
 def with_escalation(

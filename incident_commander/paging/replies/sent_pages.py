@@ -75,6 +75,10 @@ class SentPage(Expiring):
     answers: tuple[Answer, ...] = ()
     missed: tuple[str, ...] = ()
 
+    @property
+    def sent_at(self) -> datetime:
+        return self.expires_at - VALID_FOR
+
 
 class SentPages:
     """The pages that can be answered.

@@ -51,7 +51,7 @@ class TrialModeSwitch:
             return await active_trial_mode(unit, self._database.now())
 
     async def turn_on(self, until: datetime | timedelta, by: str, reason: str = "") -> TrialMode:
-        """Start trial mode, or change its end if it is already on.
+        """Start trial mode, or change its end if it is already on. Without a new reason, it keeps the old one.
 
         Args:
             until: The end, or the time from now until the end.
@@ -69,6 +69,7 @@ class TrialModeSwitch:
             if running is None and last is not None and not last.is_over:
                 await self._record_expiry(unit, last, now)
             started_at = running.started_at if running else now
+            reason = reason or (running.reason if running else "")
             trial = TrialMode(started_at=started_at, ends_at=ends_at, latest_end=latest_end, by=by, reason=reason)
             if running and ends_at < running.ends_at:
                 trial = trial.updated({"is_reminded": running.is_reminded})
@@ -133,7 +134,8 @@ class TrialModeSwitch:
     async def _tell(self, unit: Unit, channels: list[str], subject: str, body: str) -> None:
         if channels:
             text = f"{body}\n{self._notifications.page}/on-call"
-            await unit.outbox.add(of_installation(subject, text, "medium", channels, self._database.now()))
+            notice = of_installation(subject, text, "medium", channels, self._database.now())
+            await unit.outbox.add(notice.updated({"is_trial_notice": True}))
 
 
 def _latest_end(last: TrialMode | None, ends_at: datetime, now: datetime) -> datetime:

@@ -9,10 +9,11 @@ from ...paging.decisions.histories import paging_inputs
 from ...paging.incident_text import page_of
 from ...paging.replies.judging import AnsweredIncident, NotApplied
 from ...paging.replies.mistakes import Mistakes
-from ...paging.replies.outcomes import with_report
+from ...paging.replies.outcomes import missed_reason, with_report
 from ...paging.replies.reading import read_reply
 from ...paging.replies.sent_pages import CODE_DIGITS, Answer, PagedIncident, SentPage
 from ...paging.service import Notifications
+from ...paging.tested_addresses import LastTest, record_channel_test
 from ...store import Database, Unit, UnknownIncident
 from ...store.manual_changes import NotPossible, append
 from ...store.trial_mode import active_trial_mode
@@ -93,6 +94,9 @@ class PhoneAnswers:
                 changed = await with_report(unit, page, number, status, error, self._database.now())
                 if changed != page:
                     await self._pages.put(unit, changed)
+                if changed != page and not page.incidents:
+                    failed = LastTest.of_attempt(missed_reason(page, status, error), page.sent_at)
+                    await record_channel_test(self._database, unit, self._routing, page.channel, failed)
 
     def _people_at(self, account: TwilioAccount, number: str) -> set[str]:
         """Return the people whom an account currently pages at a number."""
@@ -109,6 +113,8 @@ class PhoneAnswers:
     async def _answer(self, unit: Unit, page: SentPage, answer: Answer) -> _Result:
         await self._pages.put(unit, page.updated({"answers": (*page.answers, answer)}))
         if not page.incidents:
+            confirmed = LastTest(state="confirmed", at=page.sent_at)
+            await record_channel_test(self._database, unit, self._routing, page.channel, confirmed)
             return _Result(True, f"The test worked. For a real page, this answer would {answer} the incident.")
         results = [await self._apply(unit, page, each, answer) for each in page.incidents if each.is_named]
         if len(page.incidents) == 1:

@@ -64,8 +64,9 @@ def _provider(row: ProviderRow) -> rx.Component:
         _form_button(row, "Change", "quiet-button"),
         opener("Disconnect", "disconnect", "quiet-button", review, provider=row.provider, title=row.title),
     )
+    failure = rx.cond(row.problem != "", rx.el.p(row.problem, class_name="problem"))
     return rx.el.li(
-        rx.el.div(rx.el.strong(row.title), muted(row.status)),
+        rx.el.div(rx.el.strong(row.title), muted(row.status), failure),
         rx.el.div(rx.cond(row.is_connected, connected, _connect_button(row)), class_name="buttons"),
         data_provider=row.provider,
     )

@@ -114,9 +114,10 @@ async def _apply(
 ) -> None:
     async def work(operations: Operations, by: str) -> str:
         answers = defaultdict(str, {name: str(each or "") for name, each in form.items()})
-        notice = await change(operations.personal_channels, by, answers)
-        async with state:
-            await state._read()
-        return notice
+        try:
+            return await change(operations.personal_channels, by, answers)
+        finally:  # a failed test changes the panel too
+            async with state:
+                await state._read()
 
     await act(state, CONTROL, work)

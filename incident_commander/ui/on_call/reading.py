@@ -15,6 +15,7 @@ from ...paging.routes.reloading import RETURNED
 from ...paging.routes.routing import Routing
 from ...paging.routes.stored import can_undo, stored_revision
 from ...paging.routes.unconnected import ADVICE
+from ...paging.template_failures import template_failures
 from ...paging.tested_addresses import TestedAddresses, read_tested
 from ...views.local_times import local_text
 from ...views.on_call.addresses import address_rows, provider_rows
@@ -77,7 +78,7 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         "export_url": f"{server}/api/on-call/routes/export",
         "first_fields": START_FIELDS if may_edit and not found.has_routes else [],
         "unconnected": found.unconnected.removesuffix(f" {ADVICE}") if rights.has("administer") else found.unconnected,
-        **_providers(operations, rights),
+        **await _providers(operations, rights),
         "last_import": await last_import_view(database) if rights.has("administer") else LastImportView(),
         "routes_problem": found.routes_problem,
         "routes_returned": found.routes_problem == RETURNED,
@@ -91,10 +92,12 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
     }
 
 
-def _providers(operations: Operations, rights: Rights) -> dict[str, object]:
+async def _providers(operations: Operations, rights: Rights) -> dict[str, object]:
     if not rights.has("administer"):
         return {"providers": [], "incoming_texts_url": ""}
-    rows = provider_rows(operations.personal_channels.templates, operations.notifications.routing.directory)
+    async with operations.database.read() as unit:
+        failures = await template_failures(unit)
+    rows = provider_rows(operations.personal_channels.templates, operations.notifications.routing.directory, failures)
     return {"providers": rows, "incoming_texts_url": incoming_texts_url(operations.setup.settings)}
 
 

@@ -19,7 +19,7 @@ from ..components.dialogs import dialog, opener
 from ..components.icons import icon
 from ..components.operator import SIGNED_IN, choice, control_form, field, may, problem, submit, text_area
 from ..components.panels import event_button
-from ..operator import CALLER, TOAST, OperatorState, act, for_viewer
+from ..operator import CALLER, REFUSED, TOAST, OperatorState, act, for_viewer
 from ..services import running
 from .commands import Form
 from .state import LiveState
@@ -56,12 +56,15 @@ class DeclareState(OperatorState):
             self._typed = typed
             needs_services = not typed["service"] or not self.services
         operations, who = running().operations, CALLER.get()
-        outlook = await preview(operations, who.name, typed, who.rights.within("respond"))
+        within = who.rights.within("respond")
+        outlook = await preview(operations, who.name, typed, within)
         async with self:
+            if self.told_by == REFUSED and within is not None and typed["service"].strip().lower() in within:
+                self.told_by = self.problem = ""  # the refusal was about another service
             if self._typed == typed:  # the answer for newer values may have arrived first
                 self.outlook, self.outlook_pages = for_viewer(self, outlook.sentence), outlook.pages
         if needs_services:
-            services = await known_services(operations, who.rights.within("respond"))
+            services = await known_services(operations, within)
             async with self:
                 self.services = services
 

@@ -4,20 +4,22 @@ from collections.abc import Mapping
 from typing import Literal
 
 from ...domain.base import Value
+from ...domain.texts.reader_zone import local_time
 from ...paging.channels.addresses import Method
 from ...paging.personal.connecting import provider_templates
 from ...paging.personal.providers import METHODS, MailServer, Provider, TwilioSender
 from ...paging.personal.templates import Template, senders_of
 from ...paging.routes.directory import Directory, PagedAddress, Recipient
-from ...paging.tested_addresses import LastTest, TestedAddresses
+from ...paging.template_failures import TemplateFailure
+from ...paging.tested_addresses import TestedAddresses
 
 METHOD_LABELS: Mapping[Method, str] = {"sms": "Text", "call": "Call", "email": "Email"}
 _TITLES: Mapping[Provider, str] = {"twilio": "Twilio", "mail": "Mail server"}
 _PURPOSES: Mapping[Provider, str] = {"twilio": "It sends texts and makes calls.", "mail": "It sends email."}
-_RESULTS: Mapping[LastTest, str] = {
-    "accepted": "Accepted a test page",
-    "failed": "The last test page failed",
-    "never": "Never tested",
+_RESULTS = {
+    "sent": "Test page sent",
+    "failed": "Test page failed. {reason}.",
+    "confirmed": "Confirmed by the person",
 }
 
 
@@ -26,13 +28,14 @@ class AddressRow(Value):
 
     label: str
     status: str
-    state: Literal["accepted", "failed", "never", "skipped"]
+    state: Literal["sent", "failed", "confirmed", "never", "skipped"]
 
 
 class ProviderRow(Value):
     """Twilio or the mail server.
 
     Attributes:
+        problem: Why its last message failed. It is empty if that message was sent.
         is_needed: Whether addresses are skipped until it is connected.
         settings: The values that prefill its form. The secret is always empty.
     """
@@ -40,6 +43,7 @@ class ProviderRow(Value):
     provider: Provider
     title: str
     status: str
+    problem: str
     is_connected: bool
     is_needed: bool
     settings: dict[str, str]
@@ -50,20 +54,25 @@ def address_rows(recipient: Recipient, tested: TestedAddresses, *, is_admin: boo
     return [_address_row(each, tested, is_admin=is_admin) for each in recipient.addresses]
 
 
-def provider_rows(templates: Mapping[str, Template], directory: Directory) -> list[ProviderRow]:
+def provider_rows(
+    templates: Mapping[str, Template], directory: Directory, failures: Mapping[str, TemplateFailure]
+) -> list[ProviderRow]:
     """Return Twilio and the mail server, for admins."""
     missing = {method for each in directory.named.values() for method in each.unconnected}
     rows = []
     for provider, methods in METHODS.items():
-        own = next(iter(provider_templates(templates, provider).values()), None)
+        by_method = provider_templates(templates, provider)
+        own, problem = next(iter(by_method.values()), None), _last_failure(by_method, failures)
         settings = _twilio_settings(own) if provider == "twilio" else _mail_settings(own)
         sender = settings.get("number") or settings.get("sender")
-        status = f"Connected. It sends from {sender}." if own else f"Not connected. {_PURPOSES[provider]}"
+        saved = f"It is set up to send from {sender}." if problem else f"Connected. It sends from {sender}."
+        status = saved if own else f"Not connected. {_PURPOSES[provider]}"
         rows.append(
             ProviderRow(
                 provider=provider,
                 title=_TITLES[provider],
                 status=" ".join((status, *_other_templates(templates, provider))),
+                problem=problem,
                 is_connected=own is not None,
                 is_needed=not missing.isdisjoint(methods),
                 settings=settings | {"test_to": ""},
@@ -80,8 +89,18 @@ def _address_row(paged: PagedAddress, tested: TestedAddresses, *, is_admin: bool
         label += f" {paged.address.recipient}"
     if not paged.is_connected:
         return AddressRow(label=label, status="Not connected", state="skipped")
-    result = tested.last_test(paged.address)
-    return AddressRow(label=label, status=_RESULTS[result], state=result)
+    if (test := tested.last_test(paged.address)) is None:
+        return AddressRow(label=label, status="Never tested", state="never")
+    reason = test.reason[:1].upper() + test.reason[1:]
+    return AddressRow(label=label, status=_RESULTS[test.state].format(reason=reason), state=test.state)
+
+
+def _last_failure(templates: Mapping[Method, Template], failures: Mapping[str, TemplateFailure]) -> str:
+    failed = {method: failures[each.name] for method, each in templates.items() if each.name in failures}
+    if not failed:
+        return ""
+    method, last = max(failed.items(), key=lambda each: each[1].at)
+    return f"The last {METHOD_LABELS[method].lower()} failed on {local_time(last.at, '%d %b at %H:%M')}: {last.reason}."
 
 
 def _twilio_settings(template: Template | None) -> dict[str, str]:

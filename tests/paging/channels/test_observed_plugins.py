@@ -37,7 +37,7 @@ async def test_sending_a_message_changes_no_library():
 async def test_an_unreachable_mail_server_is_reported(scheme):
     mode = "&mode=ssl" if scheme == "mailtos" else ""
     failure = await Channel(f"{scheme}://127.0.0.1:{free_port()}?from=a@example.com&to=b@example.com{mode}").send(DOWN)
-    assert failure == "the mail server could not be reached (ConnectionRefusedError)"
+    assert failure == "the mail server could not be reached (Connection refused); check the host and the port"
 
 
 async def test_a_plugin_that_inherits_its_requests_is_observed(monkeypatch):

@@ -1,0 +1,40 @@
+"""Remembers why the last message through a channel template failed, until one succeeds or the template changes."""
+
+from collections.abc import Collection
+from datetime import datetime
+
+from ..domain.base import UtcDatetime, Value
+from ..store import Unit
+from .channels import Channel
+
+_NAME = "template failures"
+
+
+class TemplateFailure(Value):
+    """A message that a template's service did not take. The reason contains no secret and no address."""
+
+    reason: str
+    at: UtcDatetime
+
+
+async def template_failures(unit: Unit) -> dict[str, TemplateFailure]:
+    """Return the failures by the name of their template."""
+    return {name: TemplateFailure.model_validate(each) for name, each in (await unit.values.get(_NAME) or {}).items()}
+
+
+async def note_result(unit: Unit, channel: Channel, failure: str, at: datetime) -> None:
+    """Store the result of sending on a channel, if it was made from a template. `failure` is empty for a success."""
+    if not channel.template:
+        return
+    if not failure:
+        await forget_failures(unit, [channel.template])
+        return
+    failed = TemplateFailure(reason=failure, at=at).model_dump(mode="json")
+    await unit.values.put(_NAME, {**(await unit.values.get(_NAME) or {}), channel.template: failed})
+
+
+async def forget_failures(unit: Unit, templates: Collection[str]) -> None:
+    """Delete the failures of these templates."""
+    stored = await unit.values.get(_NAME) or {}
+    if not stored.keys().isdisjoint(templates):
+        await unit.values.put(_NAME, {name: each for name, each in stored.items() if name not in templates})
