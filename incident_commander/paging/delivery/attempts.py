@@ -9,7 +9,6 @@ from ...domain.notification import Delivery, Notification, NotifiedState
 from ...store import Unit
 from ..channels import Channel
 from ..channels.answers import Refusal
-from ..template_failures import note_result
 from .publishing import publish
 
 FIRST_RETRY = timedelta(seconds=5)
@@ -45,8 +44,6 @@ async def record_attempt(
         began_at: When the request began, or None if no request was made because the channel is paused.
     """
     paged: set[IncidentId] = set()
-    if began_at is not None:
-        await note_result(unit, channel, failure, now)
     for number, notification in (await unit.outbox.some(numbers)).items():
         delivery = next((each for each in notification.deliveries if each.channel == channel.name), None)
         if delivery is None:

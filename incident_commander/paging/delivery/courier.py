@@ -23,6 +23,7 @@ from ..channels.answers import Refusal
 from ..links import Links
 from ..replies.sent_pages import SentPages
 from ..routes.routing import RouteCriteria, Routing
+from ..template_failures import note_result
 from ..trial_mode.queued import is_held, withdraw_held
 from .attempts import FIRST_RETRY, is_dealt_with, note_pages, note_repeating, record_attempt, withdraw
 from .backlog import Backlog
@@ -252,6 +253,8 @@ class Courier:
         async def record() -> set[IncidentId]:
             async with self._database.write(urgent=any(each.urgent for each in batch.values())) as unit:
                 paged = await record_attempt(unit, channel, batch, failure, began_at, now)
+                if began_at is not None:
+                    await note_result(unit, channel, failure, now)
                 if repeats:
                     await note_repeating(unit, channel, batch[newest].incident_id, newest)
                     paged.add(batch[newest].incident_id)
