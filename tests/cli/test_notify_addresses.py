@@ -33,7 +33,8 @@ async def test_explain_test_and_doctor_use_the_connected_server_and_warn_of_the_
             await connect(team.commander.operations.personal_channels, form, "admin")
 
             rows = await asyncio.to_thread(notifications, team.commander.settings, test="connect")
-            assert (smtp.logins, rows[-1].name, rows[-1].state) == (1, "phone and email", "degraded")
+            # Connecting logs in once, and so does doctor, however many addresses there are.
+            assert (smtp.logins, rows[-1].name, rows[-1].state) == (2, "phone and email", "degraded")
 
             explained = run(tmp_path, "notify", "explain", "service=shop", "severity=critical", **settings).stdout
             assert "Texts to ana are skipped, because Twilio is not connected." in explained
