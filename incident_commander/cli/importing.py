@@ -78,7 +78,7 @@ def undo(yes: Yes = False, by: By = "") -> None:
 
     revision, effect = _with_editor("Nothing was undone", review)
     effects = (*effect.risks, *effect.side_effects)
-    listed = [*effect.sentences, *effects]
+    listed = [*effect.sentences, *effect.new_pages, *effects]
     typer.echo("\n".join(("Undoing the last change has these effects:", *(f"- {each}" for each in listed))))
     _confirm(listed, yes)
     _with_editor("Nothing was undone", lambda editor: editor.undo(person(by), revision, confirmed=effects))

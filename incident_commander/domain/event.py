@@ -41,6 +41,7 @@ EventKind = Literal[
     "absence.added",
     "absence.covered",
     "absence.cancelled",
+    "heartbeat.resumed",
     "postmortem.edited",
     "report.edited",
     "pin.added",

@@ -11,6 +11,7 @@ from ..domain.base import JsonObject, Value
 from ..domain.event import INSTALLATION
 from ..domain.files.toml import TomlError, parse_toml
 from ..paging.channels.addresses import BadAddress, address_in
+from ..paging.decisions.rerouting import rerouting_warnings
 from ..paging.on_call.changes import Unconfirmed as Unconfirmed
 from ..paging.on_call.changes import require_confirmation
 from ..paging.on_call.notices import keep_quiet
@@ -127,7 +128,7 @@ class RoutesEditor:
             await self._save(by, revision, versions, effect, {})
         elif await returned_routes_warning(self.database):
             await self._save(by, revision, stored.versions, effect, {"changes": "the saved routes were confirmed"})
-        return (await self.current()).updated({"warnings": effect.side_effects})
+        return (await self.current()).updated({"warnings": (*effect.side_effects, *effect.new_pages)})
 
     async def save_import(
         self, by: str, revision: int, document: Document, before: Imported, after: Imported, confirmed: Collection[str]
@@ -158,7 +159,7 @@ class RoutesEditor:
         await self._save(
             by, revision, undone.versions, _accepted(effect, confirm, confirmed), {"is_undo": True}, change
         )
-        return (await self.current()).updated({"warnings": effect.side_effects})
+        return (await self.current()).updated({"warnings": (*effect.side_effects, *effect.new_pages)})
 
     async def _stored(self) -> StoredRoutes:
         await self.notifications.load_saved_routes()  # another worker may just have saved a change
@@ -242,7 +243,9 @@ class RoutesEditor:
             changes = imported.changes_since(before, now)
             overrides = imported.among(present, now) if changes else None
         effect = await computed(lambda: review(self.database, routing, self._file(stored), after, labels, overrides))
-        return replace(effect, changes="; ".join(filter(None, (effect.changes, *changes))))
+        described = "; ".join(filter(None, (effect.changes, *changes)))
+        new_pages = await rerouting_warnings(self.database, routing, effect.draft) if described else ()
+        return replace(effect, changes=described, new_pages=new_pages)
 
     async def _save(
         self,

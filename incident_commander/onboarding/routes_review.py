@@ -1,7 +1,7 @@
 """Computes the effect of a change to the on-call routes. This takes long for a large team, so it runs in a thread."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 
 from pydantic import Field
@@ -44,10 +44,13 @@ class Review:
     """Everything that is known about a change before it is saved.
 
     Attributes:
-        changed_escalations: Those of the `escalations` whose conditions or steps differ from all present ones.
+        changed_escalations: Those of the `escalations` whose name, conditions or steps differ from all present ones.
         risks: The effects that people and programs must confirm.
         side_effects: The effects that only people must confirm. For programs, they are warnings.
         mistakes: Probable mistakes in the new routes.
+        draft: The routes as they would be after the change.
+        new_pages: Who would be paged about open incidents. It needs no confirmation, because an alert storm would
+            change it faster than anybody could confirm it.
     """
 
     changes: str
@@ -57,6 +60,13 @@ class Review:
     side_effects: tuple[str, ...]
     mistakes: tuple[str, ...]
     shifts: tuple[ShiftChange, ...]
+    draft: Routing = field(repr=False, compare=False)
+    new_pages: tuple[str, ...] = ()
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """What a preview warns of without asking for a confirmation, most important first."""
+        return (*self.new_pages, *self.mistakes)
 
     @property
     def sentences(self) -> tuple[str, ...]:
@@ -69,7 +79,7 @@ class Review:
             changes=self.changes,
             escalations=self.escalations,
             risks=self.risks,
-            warnings=(*self.side_effects, *self.mistakes),
+            warnings=(*self.side_effects, *self.warnings),
             shifts=self.shifts[:MAX_LISTED],
         )
 
@@ -102,15 +112,16 @@ def review(
     if after:  # for the other schedules, only a change is reported
         mistakes += missing_backups(comparison.after, after.schedules.keys() - comparison.before.on_call.schedules)
     shown = escalations(draft, now) if labels is None else escalation_for(draft, labels, now)
-    present = {(each.conditions, each.steps) for each in escalations(routing, now)}
+    present = {(each.name, each.conditions, each.steps) for each in escalations(routing, now)}
     return Review(
         changes=changes_between(database, before, after),
         escalations=shown,
-        changed_escalations=tuple(each for each in shown if (each.conditions, each.steps) not in present),
+        changed_escalations=tuple(each for each in shown if (each.name, each.conditions, each.steps) not in present),
         risks=risks(routing, draft, now) if is_changed else (),
         side_effects=_shortened(side_effects),
         mistakes=tuple(mistakes),
         shifts=comparison.shifts if is_changed else (),
+        draft=draft,
     )
 
 

@@ -33,7 +33,7 @@ def test_an_absence_is_entered_covered_and_cancelled(browser, axe, tmp_path, req
     expect(absence).to_contain_text("ben has been asked")
     expect(now).to_have_text("ana and ben")
     press(page, "Cover shop").get_by_label("Who covers").select_option("cleo")
-    expect(press(page, "Cover the shifts")).to_contain_text("cleo would be their own backup")
+    expect(press(page, "Cover the shifts")).to_contain_text("cleo would be both on call and the backup")
     dialog.get_by_label("Cover them anyway").check()
     press(page, "Cover the shifts")
     expect(now).to_have_text("ben and cleo")

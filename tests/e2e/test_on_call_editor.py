@@ -115,7 +115,7 @@ def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
     url = pager.url.replace("http", "json")
     page = viewer.open("/ops/on-call?tab=people")
     sign_in(page)
-    dialog = press(page, "Import a file")
+    dialog = press(page, "More", "Import a file")
     dialog.get_by_label("Paste a routes file").fill(
         f'[people.ana]\nnotify = "{url}/s3cret"\n[[routes]]\nnotify = "ana"'
     )
@@ -136,7 +136,7 @@ def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
     dialog.get_by_label("Save it anyway").check()
     press(page, "Save")
     expect(page.locator("[data-recipient=ana]")).to_contain_text("No channel")
-    press(page, "Undo the last change", "Save")
+    press(page, "More", "Undo the last change", "Undo")
     expect(page.locator("[data-recipient=ana]")).to_contain_text("json")
 
     page.set_viewport_size({"width": 390, "height": 900})
@@ -177,6 +177,7 @@ def test_people_and_routes_are_edited_confirmed_undone_and_exported(own, axe):
     expect(press(page, "Remove")).to_contain_text("Removed: route 1")
     press(page, "Save")
     expect(page.locator("#routes [data-route]")).to_have_count(1)
+    press(page, "More")
     with page.expect_download() as download:
         page.get_by_role("link", name="Export").click()
     exported = download.value.path().read_text()
@@ -194,11 +195,11 @@ def test_a_spoilt_backup_is_confirmed_and_converted_and_a_long_list_has_pages(ow
     sign_in(page)
     dialog = press(page, "Add an override")
     dialog.get_by_label("Who is on call instead").select_option("dev")
-    expect(press(page, "Add the override")).to_contain_text("dev would be their own backup")
+    expect(press(page, "Add the override")).to_contain_text("dev would be both on call and the backup")
     assert axe(page) == []
     dialog.get_by_label("Add it anyway").check()
     press(page, "Add the override")
-    expect(page.get_by_role("alert").filter(has_text="dev will be their own backup")).to_be_visible()
+    expect(page.get_by_role("alert").filter(has_text="dev will be both on call and the backup")).to_be_visible()
 
     expect(press(page, "Use the next person as the backup")).to_contain_text("secondary: ana instead of dev")
     assert (axe(page), page.evaluate("document.documentElement.scrollWidth")) == ([], width)
@@ -208,5 +209,11 @@ def test_a_spoilt_backup_is_confirmed_and_converted_and_a_long_list_has_pages(ow
 
     page.get_by_role("link", name="People", exact=True).click()
     page.get_by_role("link", name="Next page").click()
-    expect(page.locator("[data-recipient]")).to_have_count(10)
+    expect(page.locator("[data-recipient]").first).to_contain_text("colleague 5")
+    page.get_by_role("searchbox", name="Search people").fill("colleague 29")
+    page.keyboard.press("Enter")
+    expect(page.locator("[data-recipient] strong")).to_have_text(["colleague 29"])
+    page.reload()
+    expect(page.locator("[data-recipient] strong")).to_have_text(["colleague 29"])
+    assert axe(page) == []
     assert viewer.errors == []

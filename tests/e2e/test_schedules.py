@@ -34,7 +34,7 @@ def test_an_override_is_added_and_removed_and_a_pager_is_tested(browser, axe, tm
         dialog.get_by_label("Who is on call instead").select_option("cleo")
         expect(dialog.get_by_label("In place of")).to_have_value("")
         dialog.get_by_label("In place of").select_option("ana")
-        expect(press(page, "Add the override")).to_contain_text("cleo would be their own backup")
+        expect(press(page, "Add the override")).to_contain_text("cleo would be both on call and the backup")
         dialog.get_by_label("Add it anyway").check()
         press(page, "Add the override")
         expect(now).to_have_text("ben and cleo")

@@ -29,7 +29,7 @@ def test_a_trial_from_its_start_to_its_end(paging, browser, axe):
     viewer = Viewer(browser, paging.url)
     page = viewer.open("/ops/on-call")
     sign_in(page)
-    dialog = press(page, "Trial mode")
+    dialog = press(page, "More", "Trial mode")
     assert axe(page) == []
     dialog.locator("[type=submit]").click()
     expect(page.locator("#trial-mode")).to_be_visible()

@@ -48,6 +48,8 @@ def about_installation(event: Event) -> EventText | None:
             return EventText(
                 f"{event.actor} cancelled an absence", f"{text_field(payload, 'person')} has their shifts back"
             )
+        case "heartbeat.resumed":
+            return EventText(f"{event.actor} resumed a heartbeat", text_field(payload, "name"))
         case "routes.changed":
             verb = "undid a change to" if payload.get("is_undo") else "changed"
             return EventText(f"{event.actor} {verb} the on-call setup", text_field(payload, "changes"))

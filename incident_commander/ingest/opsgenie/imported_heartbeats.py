@@ -12,7 +12,9 @@ from datetime import datetime
 from pydantic import TypeAdapter
 
 from ...domain.base import Fingerprint, Value
+from ...domain.event import INSTALLATION
 from ...store import Heartbeat, Unit
+from ...store.manual_changes import append
 from .definitions import DEFINITION, Definition, definition_of
 
 _NAME = "imported heartbeats"
@@ -56,7 +58,7 @@ async def heartbeats_by_name(unit: Unit) -> dict[str, list[Heartbeat]]:
     return dict(found)
 
 
-async def resume_heartbeat(unit: Unit, fingerprint: Fingerprint, minutes: int, now: datetime) -> Definition:
+async def resume_heartbeat(unit: Unit, fingerprint: Fingerprint, minutes: int, by: str, now: datetime) -> Definition:
     """Resume a paused heartbeat with an imported name. Its interval of `minutes` starts now.
 
     Raises:
@@ -72,4 +74,5 @@ async def resume_heartbeat(unit: Unit, fingerprint: Fingerprint, minutes: int, n
     annotations = heartbeat.alert.annotations | {DEFINITION: resumed.model_dump_json(by_alias=True)}
     alert = heartbeat.alert.updated({"annotations": annotations})
     await unit.heartbeats.save(replace(heartbeat, alert=alert, last_at=now))
+    await append(unit, INSTALLATION, "heartbeat.resumed", by, {"name": resumed.name, "minutes": minutes})
     return resumed

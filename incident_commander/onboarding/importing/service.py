@@ -125,7 +125,7 @@ class Importer:
             urgent=grouped(each for each in findings if each.affects_paging),
             other=grouped(each for each in findings if not each.affects_paging),
             to_confirm=(*overwrites, *effect.risks, *effect.side_effects),
-            warnings=(*read_only, *effect.mistakes),
+            warnings=(*read_only, *effect.warnings),
         )
         proposal = Proposal(
             revision=current.revision,

@@ -152,7 +152,7 @@ def page(
         started = {key: escalation, FALLBACK + key: fallback}
         escalations |= {name: each for name, each in started.items() if each is not None}
     found.unanswered_channels = _unanswered_channels(escalations, routes)
-    if escalations != before.escalations or (known is not None and known.paged is None):
+    if _has_changed(before, escalations, routes) or (known is not None and known.paged is None):
         found.paged = IncidentEscalations(sequence=history.sequence, escalations=escalations)
     if routes:
         found.routes, found.holder = routes, holder_of(history.responsibility.acknowledgements, routes.values())
@@ -165,6 +165,20 @@ def page(
     found.is_quiet |= _is_only_real(found, history)
     _page_responders(found, incident, history, stored, routing, now)
     return found
+
+
+def _has_changed(
+    before: IncidentEscalations, escalations: Mapping[str, Escalation], routes: Mapping[str, RouteAlerts]
+) -> bool:
+    """Return whether the escalations have changed, or a new alert is muted while no route waits to send its first page.
+
+    A muted alert thus counts as routed. If it is acknowledged, a later change of its route pages nobody.
+    """
+    if escalations != before.escalations:
+        return True
+    idle = [routed for key, routed in routes.items() if key not in escalations]
+    is_new = any(each.began > before.sequence for routed in idle for each in routed.active)
+    return is_new and all(routed.route.always_mutes for routed in idle)
 
 
 def _is_only_real(found: PagingPlan, history: History) -> bool:

@@ -93,9 +93,12 @@ def _missing(outlook: Outlook, route: Route) -> Iterator[_Finding]:
 
 def _unavailable(steps: _Steps, verb: str, known: _Steps | None = None) -> tuple[str, ...]:
     if steps.doubled and not (known and known.doubled == steps.doubled):
-        return f"{people_text(steps.doubled)} {verb} their own backup", "."
+        return f"{people_text(steps.doubled)} {verb} both on call and the backup", "."
     if steps.away:
-        return f"{people_text(steps.away)} {verb} the backup", ", although somebody is covering for them."
+        return (
+            f"{people_text(steps.away)} {verb} the backup",
+            ", but may be away then, because an override replaces them.",
+        )
     return ()
 
 

@@ -2,7 +2,7 @@
 
 import sys
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from datetime import datetime
 from itertools import accumulate
 
@@ -50,10 +50,12 @@ class Escalation(Value):
     waits: bool = Field(default=False, exclude_if=lambda waits: not waits)
 
 
-def escalations(routing: Routing, now: datetime, part: slice = slice(None)) -> tuple[Escalation, ...]:
-    """Return each route, or a part of them, with the people whom it would page now."""
-    routes = list(enumerate(routing.file.routes if routing.file else (), 1))
-    return tuple(_escalation(routing, number, route, now) for number, route in routes[part])
+def escalations(routing: Routing, now: datetime, numbers: Container[int] | None = None) -> tuple[Escalation, ...]:
+    """Return each route, or those with these numbers, with the people whom it would page now."""
+    routes = enumerate(routing.file.routes if routing.file else (), 1)
+    return tuple(
+        _escalation(routing, number, route, now) for number, route in routes if numbers is None or number in numbers
+    )
 
 
 def escalation_for(routing: Routing, labels: Mapping[str, str], now: datetime) -> tuple[Escalation, ...]:
@@ -77,10 +79,8 @@ def risks(before: Routing, after: Routing, now: datetime) -> tuple[str, ...]:
     """Return a sentence for each way in which a change newly leaves critical alerts or a person without a page."""
     if after.file is None:
         return ("No routes would be left, so nobody would be paged for critical alerts.",)
-    found = [
-        f"{_title(number, route)} would page nobody for critical alerts."
-        for number, route in _newly(before, after, "critical", lambda routing, route: _is_silent(routing, route, now))
-    ]
+    silent = _newly(before, after, "critical", lambda routing, route: _is_silent(routing, route, now))
+    found = _paging_nobody(list(silent), after, "critical alerts")
     for name, person in after.file.people.items():
         if _has_listed_channel(before, name) and not _has_listed_channel(after, name):
             own = ", apart from any that they added to their own account" if person.account else ""
@@ -90,11 +90,9 @@ def risks(before: Routing, after: Routing, now: datetime) -> tuple[str, ...]:
 
 def late_or_muted(before: Routing, after: Routing, now: datetime) -> list[str]:
     """Return a sentence for each route that newly mutes high-severity alerts, or newly delays urgent pages."""
-    found = [
-        f"{_title(number, route)} would page nobody for high-severity alerts."
-        for number, route in _newly(before, after, "high", lambda routing, route: _is_silent(routing, route, now))
-        if not _takes(route, "critical")  # `risks` reports the others
-    ]
+    silent = _newly(before, after, "high", lambda routing, route: _is_silent(routing, route, now))
+    unreported = [(number, route) for number, route in silent if not _takes(route, "critical")]  # see `risks`
+    found = _paging_nobody(unreported, after, "high-severity alerts")
     for severity in sorted(URGENT):
         found += (
             f"{_title(number, route)} would delay the first page of urgent alerts by "
@@ -102,6 +100,18 @@ def late_or_muted(before: Routing, after: Routing, now: datetime) -> list[str]:
             for number, route in _newly(before, after, severity, lambda _, route: _first_delay(route))
         )
     return list(dict.fromkeys(found))
+
+
+def _paging_nobody(routes: Sequence[tuple[int, Route]], routing: Routing, alerts: str) -> list[str]:
+    """Return a sentence for each mute. Several routes that cannot reach their people share one, which comes first."""
+    unreachable = sum(not route.mutes for _, route in routes)
+    if unreachable <= 1:
+        return [f"{_title(number, route)} would page nobody for {alerts}." for number, route in routes]
+    reason = ", because nobody on them has a channel"
+    if any(each.unconnected for each in routing.named.values()):
+        reason = " until you connect Twilio or a mail server"
+    mutes = [(number, route) for number, route in routes if route.mutes]
+    return [f"{unreachable:,} routes would page nobody for {alerts}{reason}.", *_paging_nobody(mutes, routing, alerts)]
 
 
 def _has_listed_channel(routing: Routing, name: str) -> bool:

@@ -27,9 +27,9 @@ def time_text(moment: datetime, zone: ZoneInfo) -> str:
 
 
 def period_text(start: datetime, end: datetime | None, zone: ZoneInfo, now: datetime) -> str:
-    """Format a period as `from now until Mon 5 Jan 09:00 CET`, or as `from now on` if it has no known end."""
+    """Format a period as `from now until Mon 5 Jan 09:00 CET`, or as `starting now` if it has no known end."""
     begins = "now" if start <= now else time_text(start, zone)
-    return f"from {begins} until {time_text(end, zone)}" if end else f"from {begins} on"
+    return f"from {begins} until {time_text(end, zone)}" if end else f"starting {begins}"
 
 
 def gaps_text(gaps: Sequence[Turn], zone: ZoneInfo, now: datetime, until: datetime) -> str:

@@ -9,7 +9,7 @@ from ..components.dialogs import opener
 from ..components.help import help_link
 from ..components.operator import control_form, for_operators, hidden, problem, submit
 from ..components.panels import event_button, expandable, first_rows, muted, panel, rows
-from .editor_state import EDIT, SAVE, EditorState
+from .editor_state import EDIT, SAVE, UNDO, EditorState
 from .import_report import download_button, import_report
 from .route_rows import RouteRow
 from .rows import TurnRow
@@ -17,6 +17,8 @@ from .state import OnCallState
 
 _BROWSER_ZONE = rx.Var("Intl.DateTimeFormat().resolvedOptions().timeZone").to(str)
 _SHIFTS_SHOWN = 5
+_RISKS_SHOWN = 4
+_WARNINGS_SHOWN = 2
 
 
 class ReportingDialog(rx.el.Dialog):  # type: ignore[misc]
@@ -138,16 +140,31 @@ def _field(field: FormField, is_first: bool) -> rx.Component:
     )
 
 
-def confirmation(risks: list[str], label: str) -> rx.Component:
+def warnings_box(warnings: list[str], **attributes: object) -> rx.Component:
+    """Render the first warnings, if there are any, and the others on request."""
+    box = rx.el.div(_first_sentences(warnings, _WARNINGS_SHOWN), class_name="on-call-problems", **attributes)
+    return rx.cond(warnings, box)
+
+
+def confirmation(risks: list[str], label: rx.Var[str] | str) -> rx.Component:
     """Render the risks of a change, if it has any, with a checkbox that must be ticked to make the change."""
     box = rx.el.div(
-        rx.foreach(risks, lambda risk: rx.el.p(rx.el.strong(risk))),
+        _first_sentences(risks, _RISKS_SHOWN),
         rx.el.label(rx.el.input(type="checkbox", name="confirm", required=True), label, class_name="tick"),
         key=rx.Var.create(risks).join(),  # other risks need a new tick
         class_name="on-call-problems risks",
         role="alert",
     )
     return rx.cond(risks, box)
+
+
+def _first_sentences(sentences: list[str], shown: int) -> rx.Component:
+    def paragraphs(part: list[str]) -> rx.Component:
+        return rx.foreach(part, lambda sentence: rx.el.p(sentence))
+
+    others = rx.Var.create(sentences).length() - shown
+    rest = expandable(f"Show {others} more", paragraphs(sentences[shown:]))
+    return rx.fragment(paragraphs(sentences[:shown]), rx.cond(others > 0, rest))
 
 
 def _changed_shift(shift: TurnRow) -> rx.Component:
@@ -158,6 +175,7 @@ def _changed_shift(shift: TurnRow) -> rx.Component:
 
 def _review(has_form: rx.Var[bool] | bool) -> rx.Component:
     review = EditorState.review
+    is_undo = review.kind == UNDO
     shifts = rx.el.div(
         rx.el.h3("Changes in the next eight weeks"),
         first_rows(review.shifts, _changed_shift, _SHIFTS_SHOWN, muted("No shift would change.")),
@@ -176,15 +194,15 @@ def _review(has_form: rx.Var[bool] | bool) -> rx.Component:
     return rx.el.form(
         rows(review.summary, rx.el.li, class_name=None),
         rx.cond(is_import, imported, edited),
-        rows(review.warnings, rx.el.li, class_name="on-call-problems"),
-        confirmation(review.risks, "Save it anyway"),
+        warnings_box(review.warnings),
+        confirmation(review.risks, rx.cond(is_undo, "Undo it anyway", "Save it anyway")),
         rx.el.div(
             rx.cond(
                 has_form,
                 event_button("Back", on_click=EditorState.back, auto_focus=True),
             ),
             rx.cond(is_import, download_button()),
-            rx.cond(~review.report.is_unchanged, submit("Save", SAVE)),
+            rx.cond(~review.report.is_unchanged, rx.cond(is_undo, submit("Undo", SAVE), submit("Save", SAVE))),
             class_name="buttons",
         ),
         on_submit=EditorState.save,

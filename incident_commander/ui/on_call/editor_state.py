@@ -20,7 +20,6 @@ from ...views.on_call.imports import ReportView
 from ...views.operations import Operations
 from ..operator import TOAST, act, zone_of
 from ..services import access, running
-from .reading import PAGE_SIZE
 from .route_rows import RouteRow, route_row
 from .rows import TurnRow, shift_row
 from .state import Form, InvitationRow, OnCallState, shown_to
@@ -28,6 +27,7 @@ from .state import Form, InvitationRow, OnCallState, shown_to
 EDIT, SAVE = "edit on-call", f"{TOAST}save on-call"
 UNDO, ORGANISATION = "undo", "organisation"
 """The kinds of change that have no form in `FORMS`: an undo, and an import from another on-call tool."""
+MAX_ROUTES_SHOWN = 25
 
 
 class Editing(Value):
@@ -184,11 +184,11 @@ def review_of(kind: str, effect: Effect, invited: Mapping[str, str], now: dateti
         if names := [name for name, own in invited.items() if own == role]:
             summary.append(f"Invited with the {role} role: {', '.join(names)}.")
     routes = effect.escalations
-    if len(routes) > PAGE_SIZE:
+    if len(routes) > MAX_ROUTES_SHOWN:
         summary.append(
-            f"Of the {len(routes):,} routes, only those that the change affects are shown, up to {PAGE_SIZE}."
+            f"Of the {len(routes):,} routes, only those that the change affects are shown, up to {MAX_ROUTES_SHOWN}."
         )
-        routes = effect.changed_escalations[:PAGE_SIZE]
+        routes = effect.changed_escalations[:MAX_ROUTES_SHOWN]
     if len(effect.shifts) > MAX_LISTED:
         summary.append(f"Of the {len(effect.shifts):,} changed shifts, the first {MAX_LISTED} are shown.")
     return Review(
@@ -197,7 +197,7 @@ def review_of(kind: str, effect: Effect, invited: Mapping[str, str], now: dateti
         shifts=[shift_row(each, now) for each in effect.shifts[:MAX_LISTED]],
         routes=[route_row(each) for each in routes],
         risks=[*effect.risks, *effect.side_effects],
-        warnings=list(effect.mistakes),
+        warnings=list(effect.warnings),
     )
 
 

@@ -5,6 +5,7 @@ import reflex as rx
 from ..components.operator import control_form, field
 from ..components.panels import empty, muted, panel, rows
 from .editor import edit_button, route_steps
+from .search import if_listed
 from .state import OnCallState
 
 
@@ -37,4 +38,4 @@ def escalation_tab() -> rx.Component:
         ),
         name="finder",
     )
-    return rx.fragment(routes, rx.cond(OnCallState.routes, finder))
+    return rx.fragment(if_listed(OnCallState.routes, routes), rx.cond(OnCallState.routes, finder))

@@ -110,12 +110,12 @@ class ImportState(EditorState):
     async def resume_heartbeat(self, form: Form) -> None:
         """Start to monitor an imported heartbeat, with the interval in the form."""
 
-        async def change(operations: Operations, _: str, form: Form) -> str:
+        async def change(operations: Operations, by: str, form: Form) -> str:
             if not form["minutes"].isdecimal():
                 raise ValueError("enter the interval as a whole number of minutes")
             async with operations.database.write() as unit:
                 now = operations.database.now()
-                resumed = await resume_heartbeat(unit, Fingerprint(form["fingerprint"]), int(form["minutes"]), now)
+                resumed = await resume_heartbeat(unit, Fingerprint(form["fingerprint"]), int(form["minutes"]), by, now)
             return f"The heartbeat {resumed.name} is now monitored."
 
         await apply_change(self, RESUME, form, change)

@@ -23,10 +23,10 @@ from .editor_state import EDIT, ORGANISATION, EditorState
 from .import_state import DOWNLOAD, RESUME, ImportState
 from .state import OnCallState
 
-_HEARTBEATS_SHOWN = 5
+_HEARTBEATS_SHOWN = 2
 
 
-def import_button(style: str = "quiet-button") -> rx.Component:
+def import_button(style: str) -> rx.Component:
     """Render the button that opens the form, for admins. With a routes file, they can still see the preview."""
     return rx.cond(may("administer"), opener("Import from another tool", "editor", style, ImportState.open_form))
 

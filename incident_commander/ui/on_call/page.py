@@ -5,12 +5,14 @@ import reflex as rx
 from ..components.browser import Every
 from ..components.chrome import page
 from ..components.commands import command
+from ..components.dialogs import dialog, opener
 from ..components.operator import closed, field, form_dialog, may
-from ..components.panels import empty, event_button, muted, panel, placeholder, rows, tabs
+from ..components.panels import empty, event_button, expandable, first_rows, muted, panel, placeholder, rows, tabs
 from ..ops.connection import connection
+from ..ops.state import LiveState
 from .absences import absence_dialogs, absences_panel, away_button
 from .confirming import confirming_dialog
-from .editor import confirmation, edit_button, editor_dialog, first_setup
+from .editor import confirmation, edit_button, editor_dialog, first_setup, warnings_box
 from .editor_state import UNDO
 from .escalation import escalation_tab
 from .importing import import_button, import_form, import_offer, last_import_panel, resume_dialog
@@ -19,26 +21,24 @@ from .providers import provider_dialogs, providers_panel, unconnected_warning
 from .reading import TABS, ChangeRow
 from .rows import EVERYBODY
 from .schedules import schedules_tab
+from .search import search_field, side_links
 from .state import CONTROL, PATH, InvitationRow, OnCallState
 from .trial_mode import trial_mode_button, trial_mode_panel
 
 LOOK_SECONDS = 5
+_CHANGES_SHOWN = 3
+_MAX_OPEN_DETAIL_CHARACTERS = 160
 
 
 def on_call() -> rx.Component:
     content = rx.el.div(
-        rx.el.header(rx.el.h1("On call"), away_button(), _transfer(), class_name="page-title"),
+        rx.el.header(
+            rx.el.h1("On call"), rx.el.div(away_button(), _more_button(), class_name="buttons"), class_name="page-title"
+        ),
         rx.el.p(OnCallState.trouble, class_name="problem", role="alert"),
         trial_mode_panel(),
         rx.cond(OnCallState.routes_problem != "", _refused()),
-        rx.cond(
-            OnCallState.routes_warnings,
-            rx.el.div(
-                rx.foreach(OnCallState.routes_warnings, lambda warning: rx.el.p(warning)),
-                class_name="on-call-problems",
-                role="alert",
-            ),
-        ),
+        warnings_box(OnCallState.routes_warnings, role="alert"),
         unconnected_warning(),
         rx.cond(OnCallState.invitations, _invitations()),
         rx.cond(
@@ -46,6 +46,7 @@ def on_call() -> rx.Component:
             rx.el.div(rx.cond(OnCallState.has_routes, _tabs(), _empty()), data_ready=""),
             placeholder(8),
         ),
+        _menu(),
         dialogs(),
         absence_dialogs(),
         editor_dialog(import_form()),
@@ -79,15 +80,23 @@ def _refused() -> rx.Component:
     )
 
 
-def _transfer() -> rx.Component:
-    export = rx.el.a("Export", href=OnCallState.export_url, reload_document=True, class_name="quiet-button")
-    return rx.el.div(
-        rx.cond(OnCallState.may_undo, edit_button("Undo the last change", UNDO)),
-        rx.cond(OnCallState.has_routes, import_button()),
-        edit_button("Import a file", "import"),
+def _more_button() -> rx.Component:
+    # A running trial has its own panel, and an installation without routes has its own button for an import.
+    has_commands = OnCallState.may_edit | OnCallState.has_routes | ~LiveState.trial_mode.on
+    return rx.cond(may("administer") & has_commands, opener("More", "on-call-menu"))
+
+
+def _menu() -> rx.Component:
+    export = rx.el.a("Export", href=OnCallState.export_url, reload_document=True)
+    return dialog(
+        "on-call-menu",
+        "On-call setup",
+        rx.cond(OnCallState.may_undo, edit_button("Undo the last change", UNDO, style="")),
+        rx.cond(OnCallState.has_routes, import_button("")),
+        edit_button("Import a file", "import", style=""),
         rx.cond(OnCallState.may_edit & OnCallState.has_routes, export),
         trial_mode_button(),
-        class_name="buttons",
+        kind="menu",
     )
 
 
@@ -121,12 +130,16 @@ def _tabs() -> rx.Component:
         ("people", people_tab()),
         rx.fragment(absences_panel(), schedules_tab()),
     )
-    changes = rows(OnCallState.changes, _change, empty("Overrides, absences and saved changes are listed here."))
+    changes = first_rows(
+        OnCallState.changes, _change, _CHANGES_SHOWN, empty("Overrides, absences and saved changes are listed here.")
+    )
     return rx.el.div(
         rx.cond(OnCallState.has_routes_file, read_only),
         tabs(TABS, OnCallState.tab, f"{PATH}?tab=", "On call"),
         rx.el.div(
-            rx.el.div(shown, rx.cond(OnCallState.pages > 1, _pager()), class_name="column"),
+            rx.el.div(
+                search_field(), side_links(), shown, rx.cond(OnCallState.pages > 1, _pager()), class_name="column"
+            ),
             rx.el.div(
                 providers, last_import_panel(), panel("Recent changes", changes, name="changes"), class_name="column"
             ),
@@ -138,7 +151,7 @@ def _tabs() -> rx.Component:
 
 def _pager() -> rx.Component:
     def link(label: str, number: int) -> rx.Component:
-        return rx.el.a(label, href=f"{PATH}?tab={OnCallState.tab}&page={number}", class_name="quiet-button")
+        return rx.el.a(label, href=f"{OnCallState.page_href}{number}", class_name="quiet-button")
 
     page, pages = OnCallState.page, OnCallState.pages
     return rx.el.nav(
@@ -151,7 +164,9 @@ def _pager() -> rx.Component:
 
 
 def _change(row: ChangeRow) -> rx.Component:
-    return rx.el.li(rx.el.div(rx.el.p(row.title, " · ", row.at), muted(row.detail)))
+    is_long = rx.Var.create(row.detail).length() > _MAX_OPEN_DETAIL_CHARACTERS
+    detail = rx.cond(is_long, expandable("Details", muted(row.detail)), muted(row.detail))
+    return rx.el.li(rx.el.div(rx.el.p(row.title, " · ", row.at), detail))
 
 
 def dialogs() -> rx.Component:

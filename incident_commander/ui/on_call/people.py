@@ -10,38 +10,48 @@ from ..operator import OperatorState
 from .editor import edit_button
 from .rows import RecipientRow
 from .schedules import calendar
+from .search import if_listed
 from .state import TEST, OnCallState
 
 
 def people_tab() -> rx.Component:
     reset = rx.cond(may("administer"), opener("Reset calendar links", "reset-links", "quiet-button"))
     return rx.fragment(
-        panel(
-            "People",
-            rows(OnCallState.people, lambda row: _recipient(row, "person"), empty("There are no people yet.")),
-            for_operators(to="add overrides and send test pages"),
-            name="people",
-            aside=rx.el.div(reset, edit_button("Add a person", "person", style="secondary"), class_name="buttons"),
-        ),
-        panel(
-            "Teams",
-            rows(
-                OnCallState.teams,
-                lambda row: _recipient(row, "team"),
-                empty("There are no teams yet. A route can page all members of a team in one step."),
+        if_listed(
+            OnCallState.people,
+            panel(
+                "People",
+                rows(OnCallState.people, lambda row: _recipient(row, "person"), empty("There are no people yet.")),
+                for_operators(to="add overrides and send test pages"),
+                name="people",
+                aside=rx.el.div(reset, edit_button("Add a person", "person", style="secondary"), class_name="buttons"),
             ),
-            name="teams",
-            aside=edit_button("Add a team", "team", style="secondary"),
         ),
-        panel(
-            "Shared channels",
-            rows(
-                OnCallState.channels,
-                lambda row: _recipient(row, "channel"),
-                empty("There are none yet. A route can notify a shared channel, such as a team's chat."),
+        if_listed(
+            OnCallState.teams,
+            panel(
+                "Teams",
+                rows(
+                    OnCallState.teams,
+                    lambda row: _recipient(row, "team"),
+                    empty("There are no teams yet. A route can page all members of a team in one step."),
+                ),
+                name="teams",
+                aside=edit_button("Add a team", "team", style="secondary"),
             ),
-            name="channels",
-            aside=edit_button("Add a shared channel", "channel", style="secondary"),
+        ),
+        if_listed(
+            OnCallState.channels,
+            panel(
+                "Shared channels",
+                rows(
+                    OnCallState.channels,
+                    lambda row: _recipient(row, "channel"),
+                    empty("There are none yet. A route can notify a shared channel, such as a team's chat."),
+                ),
+                name="channels",
+                aside=edit_button("Add a shared channel", "channel", style="secondary"),
+            ),
         ),
     )
 

@@ -2,10 +2,11 @@
 
 from collections.abc import Mapping
 from datetime import datetime
-from math import ceil
+from urllib.parse import urlencode
 
 from ...access.rights import Rights
 from ...domain.base import Value, utc_now
+from ...domain.health import ON_CALL_PATH
 from ...domain.texts.reader_zone import local_time
 from ...paging.on_call.outlook import snapshot
 from ...paging.on_call.threads import computed
@@ -22,6 +23,7 @@ from ...views.on_call.addresses import address_rows, provider_rows
 from ...views.on_call.forms.backup import backup_offers
 from ...views.on_call.forms.start import START_FIELDS
 from ...views.on_call.imports import LastImportView, last_import_view
+from ...views.on_call.listing import Listing
 from ...views.on_call.overview import OnCallOverview, overview
 from ...views.operations import Operations
 from .route_rows import route_row
@@ -29,8 +31,6 @@ from .rows import RecipientRow, card_of, recipient_row, team_row
 from .times import in_reader_zone, schedule_zones
 
 TABS = {"schedules": "Schedules", "escalation": "Escalation", "people": "People"}
-PAGE_SIZE = 25
-"""How many schedules, routes, people or shared channels the page lists at once."""
 
 
 class ChangeRow(Value):
@@ -42,7 +42,7 @@ class ChangeRow(Value):
 
 
 async def read_page(operations: Operations, rights: Rights, server: str, query: Mapping[str, str]) -> dict[str, object]:
-    """Return the values of `OnCallState` for the tab and the page number in the query."""
+    """Return the values of `OnCallState` for the tab, the search and the page number in the query."""
     database, notifications = operations.database, operations.notifications
     may_edit = rights.has("administer") and not notifications.has_routes_file
     revision, may_undo = 0, False
@@ -50,11 +50,10 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         await notifications.load_saved_routes()  # another worker may just have saved a change
         async with database.read() as unit:
             revision, may_undo = await stored_revision(unit), await can_undo(database, unit)
-    tab = query.get("tab", "") if query.get("tab") in TABS else "schedules"
-    pages = _pages(notifications.routing, tab)
-    page = _page_number(query.get("page", ""), pages)
-    part = slice((page - 1) * PAGE_SIZE, page * PAGE_SIZE)
-    found = await overview(database, notifications, server, utc_now(), part)
+    # The number of pages must not reveal what the routes contain to somebody who may not see them.
+    file = None if query.get("tab") == "escalation" and not rights.has("read") else notifications.routing.file
+    listing = Listing.of(query, file)
+    found = await overview(database, notifications, server, utc_now(), listing)
     routing = snapshot(notifications.routing)
     people = routing.file.people if routing.file else {}
     expired = {
@@ -66,10 +65,14 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
         tested = await read_tested(database, unit)
     zones, now = schedule_zones(routing), utc_now()
     warnings = (*found.unreachable, *found.missing_backups, found.routes_difference, *found.routes_warnings)
-    return await computed(lambda: _lists(found, routing, rights, expired, tested, part), for_viewer=True) | {
-        "tab": tab,
-        "page": page,
-        "pages": pages,
+    return await computed(lambda: _lists(found, routing, rights, expired, tested, listing), for_viewer=True) | {
+        "tab": listing.tab,
+        "search": listing.search,
+        "is_searchable": listing.is_searchable(file),
+        "finds_nothing": listing.finds_nothing(file),
+        "page": listing.page,
+        "pages": listing.pages(file),
+        "page_href": f"{search_href(listing.tab, listing.search)}&page=",
         "has_routes": found.has_routes,
         "has_routes_file": found.has_routes_file,
         "may_edit": may_edit,
@@ -92,6 +95,11 @@ async def read_page(operations: Operations, rights: Rights, server: str, query: 
     }
 
 
+def search_href(tab: str, search: str) -> str:
+    """Return the address of a tab that lists only the entries that match a search, or all if it is empty."""
+    return f"{ON_CALL_PATH}?{urlencode({'tab': tab} | ({'q': search} if search else {}))}"
+
+
 async def _providers(operations: Operations, rights: Rights) -> dict[str, object]:
     if not rights.has("administer"):
         return {"providers": [], "incoming_texts_url": ""}
@@ -112,13 +120,14 @@ def _lists(
     rights: Rights,
     expired: Mapping[str, list[str]],
     tested: TestedAddresses,
-    part: slice,
+    listing: Listing,
 ) -> dict[str, object]:
     file, is_admin = routing.file, rights.has("administer")
     people, offers = (file.people, backup_offers(file)) if file else ({}, {})
     layers = {name: each.layers for name, each in file.schedules.items()} if file else {}
     accounts = {name: each.account for name, each in people.items()} if is_admin else {}
     places = {name: place for place, name in enumerate(people)}
+    numbers = set(map(int, listing.shown(file, "routes"))) if file and rights.has("read") else set()
 
     def with_addresses(row: RecipientRow) -> RecipientRow:
         recipient = routing.named.get(row.name)
@@ -126,7 +135,7 @@ def _lists(
 
     return {
         "names": list(people),
-        "routes": [route_row(each) for each in escalations(routing, utc_now(), part)] if rights.has("read") else [],
+        "routes": [route_row(each) for each in escalations(routing, utc_now(), numbers)],
         "schedules": [card_of(each, layers.get(each.name, ()), places, offers) for each in found.schedules],
         "people": [
             with_addresses(recipient_row(each, accounts.get(each.name, ""), expired.get(each.name, ())))
@@ -135,18 +144,3 @@ def _lists(
         "channels": [with_addresses(recipient_row(each)) for each in found.channels],
         "teams": [team_row(each) for each in found.teams],
     }
-
-
-def _pages(routing: Routing, tab: str) -> int:
-    if (file := routing.file) is None:
-        return 1
-    people = max(len(file.people), len(file.channels), len(file.teams))
-    listed = {"schedules": len(file.schedules), "escalation": len(file.routes), "people": people}[tab]
-    return max(1, ceil(listed / PAGE_SIZE))
-
-
-def _page_number(written: str, pages: int) -> int:
-    try:
-        return min(max(int(written), 1), pages)
-    except ValueError:
-        return 1

@@ -10,17 +10,23 @@ from .editor import edit_button
 from .rows import LayerRow, OverrideRow, ScheduleCard, ShiftBar, TurnRow
 from .state import OnCallState
 
+MAX_OPEN_CARDS = 3
+"""With more schedules than this, each card shows only who is on call until it is opened."""
+
 
 def schedules_tab() -> rx.Component:
     """Render a card for each schedule."""
     none = panel("Schedules", empty("There is no schedule yet. A schedule lets people take turns."), name="schedules")
     return rx.fragment(
-        rx.cond(OnCallState.schedules, rx.foreach(OnCallState.schedules, _card), none),
+        rx.cond(
+            OnCallState.schedules, rx.foreach(OnCallState.schedules, _card), rx.cond(OnCallState.search == "", none)
+        ),
         rx.el.div(edit_button("Add a schedule", "schedule", style="secondary")),
     )
 
 
 def _card(card: ScheduleCard) -> rx.Component:
+    is_folded = rx.Var.create(OnCallState.schedules).length() > MAX_OPEN_CARDS
     return rx.el.section(
         rx.el.header(
             rx.el.div(rx.el.h2(card.name), muted(card.source, " · times shown in ", card.zone)),
@@ -36,16 +42,22 @@ def _card(card: ScheduleCard) -> rx.Component:
             rx.cond(card.next.who != "", _headline("Next", card.next)),
             class_name="on-call-now",
         ),
-        timeline(card),
         rows(card.problems, rx.el.li, class_name="on-call-problems"),
+        rx.cond(is_folded, expandable("Shifts, overrides and layers", _details(card)), _details(card)),
+        class_name="panel schedule",
+        aria_label=card.name,
+        data_schedule=card.name,
+    )
+
+
+def _details(card: ScheduleCard) -> rx.Component:
+    return rx.fragment(
+        timeline(card),
         rx.cond(OnCallState.may_edit & (card.backup_offer != ""), _backup_offer(card)),
         rows(card.overrides, _override, heading=rx.el.h3("Overrides"), class_name="rows overrides"),
         rows(card.layers, _layer, heading=_layers_heading(card)),
         expandable("The coming week", rows(card.week, lambda turn: _turn(card, turn), class_name="rows week")),
         calendar(card.calendar_url),
-        class_name="panel schedule",
-        aria_label=card.name,
-        data_schedule=card.name,
     )
 
 

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable
 
 import reflex as rx
+from reflex.event import EventSpec
 from sqlalchemy.exc import SQLAlchemyError
 
 from ...domain.base import Value, utc_now
@@ -18,13 +19,14 @@ from ...store import DatabaseClosed
 from ...views.on_call.addresses import ProviderRow
 from ...views.on_call.forms.fields import FormField
 from ...views.on_call.imports import LastImportView
+from ...views.on_call.listing import MAX_SEARCH_CHARACTERS
 from ...views.on_call.overview import service_of
 from ...views.operations import Operations
 from ..hosting.links import server_url
 from ..operator import CALLER, TOAST, OperatorState, act, sentence, zone_of
 from ..services import NotRunning, running
 from .absence_rows import AbsenceRow, read_absences
-from .reading import ChangeRow, read_page
+from .reading import ChangeRow, read_page, search_href
 from .route_rows import RouteRow, route_row
 from .rows import EVERYBODY, RecipientRow, ScheduleCard
 from .times import in_reader_zone, schedule_zones, shift_time
@@ -56,6 +58,7 @@ class OnCallState(OperatorState):
 
     Attributes:
         trouble: The error from the last attempt to read the schedules. It is empty if that attempt succeeded.
+        page_href: The address of the tab with its search, to which a page number is appended.
         may_edit: Whether the viewer is an admin, and no routes file takes precedence.
         first_fields: The fields of the form for a team without routes.
         found: The routes of the alert that the viewer asked about.
@@ -69,7 +72,11 @@ class OnCallState(OperatorState):
     ready: bool = False
     trouble: str = ""
     tab: str = "schedules"
+    search: str = ""
+    is_searchable: bool = False
+    finds_nothing: bool = False
     page: int = 1
+    page_href: str = ""
     pages: int = 1
     names: list[str] = []
     override_warnings: list[str] = []
@@ -107,6 +114,11 @@ class OnCallState(OperatorState):
     async def look(self) -> None:
         """Load the schedules. This handler runs on page load and every few seconds."""
         await self._read()
+
+    @rx.event()
+    def search_tab(self, form: Form) -> EventSpec:
+        """Filter the current tab. The search becomes part of the page's address."""
+        return rx.redirect(search_href(self.tab, str(form.get("q") or "").strip()[:MAX_SEARCH_CHARACTERS]))
 
     @rx.event()
     def find_route(self, form: Form) -> None:

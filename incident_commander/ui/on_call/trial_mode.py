@@ -41,7 +41,7 @@ class TrialModeState(OperatorState):
 
 def trial_mode_button() -> rx.Component:
     """Render the button that starts trial mode, for admins."""
-    return rx.cond(may("administer") & ~LiveState.trial_mode.on, opener("Trial mode", "start-trial", "quiet-button"))
+    return rx.cond(may("administer") & ~LiveState.trial_mode.on, opener("Trial mode", "start-trial", ""))
 
 
 def trial_mode_panel() -> rx.Component:

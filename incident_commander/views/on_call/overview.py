@@ -21,6 +21,7 @@ from ...paging.schedules.model import Schedule
 from ...paging.schedules.shifts import AHEAD
 from ...paging.service import Notifications
 from ...store import Database
+from .listing import Listing, Section
 
 SUBSCRIPTION_PATH = "/api/on-call/subscription.ics"
 MOST_CHANGES = 10
@@ -34,6 +35,7 @@ _CHANGES: tuple[EventKind, ...] = (
     "absence.added",
     "absence.covered",
     "absence.cancelled",
+    "heartbeat.resumed",
     "trial_mode.started",
     "trial_mode.changed",
     "trial_mode.ended",
@@ -140,7 +142,11 @@ class OnCallOverview(Value):
 
 
 async def overview(
-    database: Database, notifications: Notifications, server: str, now: datetime, part: slice = slice(0, MAX_LISTED)
+    database: Database,
+    notifications: Notifications,
+    server: str,
+    now: datetime,
+    part: slice | Listing = slice(0, MAX_LISTED),
 ) -> OnCallOverview:
     """Return the on-call overview as of `now`.
 
@@ -162,7 +168,7 @@ async def overview(
 
 
 def _with_routes(
-    found: OnCallOverview, routing: Routing, keys: SubscriptionKeys, server: str, now: datetime, part: slice
+    found: OnCallOverview, routing: Routing, keys: SubscriptionKeys, server: str, now: datetime, part: slice | Listing
 ) -> OnCallOverview:
     def url(schedule: str = "", person: str = "") -> str:
         named = {"schedule": schedule} if schedule else {"person": person}
@@ -171,19 +177,25 @@ def _with_routes(
     on_call, file = routing.on_call, routing.file
     if file is None or on_call is None:  # the first change was undone in the meantime
         return OnCallOverview()
-    schedules, people, channels = (list(each) for each in (file.schedules, file.people, file.channels))
+
+    def shown(section: Section) -> list[str]:
+        return part.shown(file, section) if isinstance(part, Listing) else list(getattr(file, section))[part]
+
+    longest = max(len(file.schedules), len(file.people), len(file.channels), len(file.teams))
     listed = {
         "has_routes_file": not routing.is_saved,
         "has_routes": True,
         "routes_warnings": file.warnings,
         "unreachable": routing.unreachable(now),
         "unconnected": unconnected_warning(routing.directory),
-        "schedules": tuple(_schedule(on_call, name, url(schedule=name), now) for name in schedules[part]),
-        "people": tuple(_recipient(routing, name, url(person=name) if schedules else "") for name in people[part]),
-        "channels": tuple(_recipient(routing, name, "") for name in channels[part]),
-        "teams": tuple(TeamOverview(name=name, members=file.teams[name].members) for name in list(file.teams)[part]),
-        "missing_backups": tuple(missing_backups(Outlook(routing, now, now, now + WEEK), set(schedules[part]))),
-        "next_offset": part.stop if part.stop < max(map(len, (schedules, people, channels, file.teams))) else None,
+        "schedules": tuple(_schedule(on_call, name, url(schedule=name), now) for name in shown("schedules")),
+        "people": tuple(
+            _recipient(routing, name, url(person=name) if file.schedules else "") for name in shown("people")
+        ),
+        "channels": tuple(_recipient(routing, name, "") for name in shown("channels")),
+        "teams": tuple(TeamOverview(name=name, members=file.teams[name].members) for name in shown("teams")),
+        "missing_backups": tuple(missing_backups(Outlook(routing, now, now, now + WEEK), set(shown("schedules")))),
+        "next_offset": part.stop if isinstance(part, slice) and part.stop < longest else None,
     }
     return found.updated(listed)
 

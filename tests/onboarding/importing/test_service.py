@@ -210,8 +210,10 @@ async def test_a_heartbeat_is_paused_until_it_is_resumed_and_then_alerts_its_tea
     assert (pinged["enabled"], pinged["interval"], pinged["intervalUnit"]) == (False, 25, "hours")
     (row,) = (await move.state())[2].heartbeats
     async with move.database.write() as unit:
-        await resume_heartbeat(unit, row.fingerprint, 90, utc_now())
+        await resume_heartbeat(unit, row.fingerprint, 90, "Ada", utc_now())
         (heartbeat,) = (await heartbeats_by_name(unit))["backup"]
+    change = (await move.page.team.operator.get("/api/on-call")).json()["changes"][0]
+    assert (change["title"], change["detail"]) == ("Ada resumed a heartbeat", "backup")
     criteria = RouteCriteria.of(missed_alert(heartbeat, utc_now()))
     assert move.page.routing.route_for(criteria, utc_now()).notify == (SCHEDULE,)
     assert (await move.save()).changes == ()

@@ -85,7 +85,7 @@ async def test_a_colleague_without_an_account_accepts_from_their_link_after_conf
         assert (await browser.post(link["dev"][:-4] + "AAAA")).status_code == 403
         assert (await browser.post(link["dev"].replace(absence["id"], "abs-other"))).status_code == 403
         asked = (await browser.post(link["dev"])).text
-        assert ("dev would be their own backup" in asked, page.on_call("primary")) == (True, "cleo")
+        assert ("dev would be both on call and the backup" in asked, page.on_call("primary")) == (True, "cleo")
         confirm = html.unescape(re.search(r'action="([^"]+)"', asked)[1])
         assert "You cover for cleo in primary" in (await browser.post(link["dev"] + confirm)).text
         late = await browser.post(link["ben"])

@@ -81,15 +81,15 @@ def test_a_backup_needs_a_rotation(rotation):
 
 async def test_an_override_that_spoils_a_separate_backup_is_confirmed_on_the_page_and_a_warning_in_the_api(old_page):
     (doubled,) = await reasons(old_page.override("dev", "cleo", days=(0, 3)))
-    assert "dev would be their own backup from now until" in doubled
+    assert "dev would be both on call and the backup from now until" in doubled
     (away,) = await reasons(old_page.override("eve", "dev", days=(0, 12)))
     assert "dev would be the backup from now until" in away
     assert (old_page.on_call("primary"), old_page.routing.on_call.overrides) == ("cleo", ())
     asked = {"schedule": "primary", "person": "dev", "ends_at": (utc_now() + timedelta(3)).isoformat()}
     added = await old_page.team.operator.post("/api/on-call/overrides", json=asked)
-    assert "dev would be their own backup" in added.json()["warnings"][0]
+    assert "dev would be both on call and the backup" in added.json()["warnings"][0]
     shown = (await old_page.team.operator.get("/api/on-call")).json()
-    assert "dev will be their own backup" in shown["missing_backups"][0]
+    assert "dev will be both on call and the backup" in shown["missing_backups"][0]
 
 
 async def test_two_rotations_are_converted_without_changing_a_shift(old_page):

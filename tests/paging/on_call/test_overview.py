@@ -26,7 +26,7 @@ pytestmark = APPRISE
 
 async def test_the_overview_has_now_next_the_week_and_no_secret(team: Team) -> None:
     override = (await add(team.operator)).json()
-    assert "cleo would be their own backup" in override.pop("warnings")[0]
+    assert "cleo would be both on call and the backup" in override.pop("warnings")[0]
     answer = await (await team.member("viewer:checkout")).get("/api/on-call")
     found = answer.json()
     (shop,) = found["schedules"]
