@@ -46,4 +46,4 @@ async def test_explain_test_and_doctor_use_the_connected_server_and_warn_of_the_
         async with database.read() as unit:
             assert (await read_tested(database, unit)).last_test(
                 ContactAddress("email", "ana@example.com")
-            ) == "accepted"
+            ).state == "sent"
