@@ -23,7 +23,9 @@ class TrialModeAsked(BaseModel):
 
     model_config = ConfigDict(extra="forbid")
 
-    days: int | None = Field(default=None, ge=1, le=MAX_DAYS, strict=True, description="The days from now to the end.")
+    days: int | None = Field(
+        default=None, ge=1, le=MAX_DAYS, strict=True, description="The number of days until trial mode ends."
+    )
     ends_at: UtcDatetime | None = None
     reason: Annotated[str, AfterValidator(lambda reason: reason_of(reason, required=False))] = Field(
         default="", max_length=LONGEST_REASON, description="The reason, which is recorded in the ledger."
@@ -41,7 +43,7 @@ class TrialModeStatus(BaseModel):
 
     on: bool
     started_at: UtcDatetime | None = None
-    ends_at: UtcDatetime | None = Field(default=None, description="When paging resumes by itself.")
+    ends_at: UtcDatetime | None = Field(default=None, description="When paging resumes automatically.")
     latest_end: UtcDatetime | None = Field(default=None, description="The limit for extending trial mode.")
     by: str | None = Field(default=None, description="Who started trial mode or last changed its end.")
     reason: str | None = None

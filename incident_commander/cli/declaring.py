@@ -58,7 +58,7 @@ def declare_command(
 
 def add_responder_command(
     incident: Annotated[str, typer.Argument(help="The incident's ID or link.")],
-    name: Annotated[str, typer.Argument(help="A person, a schedule, a team or a shared channel of the routes.")],
+    name: Annotated[str, typer.Argument(help="The person, schedule, team or shared channel to page.")],
     message: Annotated[str, typer.Option(help="What you need from them. It is included in the page.")] = "",
     by: By = "",
 ) -> None:

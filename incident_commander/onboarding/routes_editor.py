@@ -291,7 +291,7 @@ async def _write_import(unit: Unit, change: _ImportChange, now: datetime) -> Non
     if (await read_imported(unit, now)).changes_since(change.before, now):
         raise Outdated
     if sum(each.ends_at > now for each in change.after.among(await stored_overrides(unit), now)) > MAX_OVERRIDES:
-        raise RoutingError(f"there would be more than the limit of {MAX_OVERRIDES:,} overrides; remove some first")
+        raise RoutingError(f"this would exceed the limit of {MAX_OVERRIDES:,} overrides; remove some first")
     await write_imported(unit, change.after, now)
 
 

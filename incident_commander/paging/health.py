@@ -55,7 +55,7 @@ def trial_mode_rows(trial: TrialMode | None) -> tuple[HealthRow, ...]:
     """Return a row that says that paging is off, or no row if trial mode is off."""
     if trial is None:
         return ()
-    detail = f"{trial.headline} Real alerts page nobody, and no action runs automatically."
+    detail = f"{trial.headline} Real alerts do not page anybody, and no action runs automatically."
     return (HealthRow(name="trial mode", state="degraded", detail=detail, link=ON_CALL_PATH),)
 
 

@@ -376,7 +376,7 @@ def needed_line(record: IncidentRecord) -> str:
 def _answer_line(record: IncidentRecord) -> str:
     holder = one_line(record.incident.taken_by, 60)
     working = f"{holder} is working on the incident. " if holder else ""
-    return f"{working}Acknowledge this page to say that you are joining. You do not take over the incident."
+    return f"{working}Acknowledge this page to join as a responder. You will not take over the incident."
 
 
 def _approvers_line(approvers: Sequence[str]) -> str:

@@ -27,7 +27,7 @@ _NOTICES: dict[Became, str] = {
     "opened": "Declared the incident “{title}”.",
     "joined": "Your declaration was added to the open incident “{title}”.",
     "reopened": "Your declaration reopened the incident “{title}”.",
-    "repeated": "You have already declared this, as the incident “{title}”.",
+    "repeated": "You have already declared the incident “{title}”.",
 }
 
 

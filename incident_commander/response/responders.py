@@ -26,7 +26,7 @@ class ResponderAsked(BaseModel):
 
     model_config = ConfigDict(extra="forbid")
 
-    name: Name = Field(description="A person, a schedule, a team or a shared channel of the routes.")
+    name: Name = Field(description="The person, schedule, team or shared channel to page.")
     message: Line = Field(default="", description="What you need from them. It is included in the page.")
 
 

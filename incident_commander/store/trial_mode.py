@@ -25,7 +25,7 @@ async def last_trial_mode(unit: Unit) -> TrialMode | None:
     try:
         return None if document is None else TrialMode.model_validate_json(document)
     except ValidationError:
-        log.error("the stored trial mode cannot be read, so it counts as off")
+        log.error("the stored trial mode cannot be read, so it is treated as off")
         return None
 
 

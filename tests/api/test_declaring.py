@@ -91,7 +91,7 @@ async def test_a_responder_answers_without_taking_the_incident(team, way):
 async def test_the_slash_command_declares_and_adds_a_responder(team):
     assert (await in_slack(team, "declare checkout")).startswith("To declare an incident: /incident declare")
     refused = await in_slack(team, "declare cart high Empty carts", user="U0ANA")
-    assert refused == "Nothing was done: your account needs the role responder for cart."
+    assert refused == "Nothing was done: your account needs the responder role for cart."
     assert "Check the title" in await in_slack(team, f"declare cart high {'x' * 200}")
     notice, link = (await in_slack(team, "declare checkout High <!channel> pay &amp; ship | Since noon")).split("\n")
     assert notice == "Declared the incident “&lt;!channel&gt; pay &amp; ship on checkout”. This pages ana."

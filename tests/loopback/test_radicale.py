@@ -45,7 +45,7 @@ def test_shifts_are_followed_and_the_last_copy_outlives_the_server(tmp_path: Pat
     with started(tmp_path) as server:
         server.change("created")
         assert "write it as https://USER:PASSWORD@HOST/PATH. There is no earlier copy" in told(login="")
-        assert "check the user and the password" in told(login="team:wrong@")
+        assert "check the username and password" in told(login="team:wrong@")
         for path in PATHS:
             assert told(path).startswith("ok A critical alert would notify ana:")
         server.change("cancelled")

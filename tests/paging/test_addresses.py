@@ -176,7 +176,7 @@ async def test_a_saved_secret_is_never_shown_and_is_kept_only_for_the_same_serve
     )
     await connect(shop.personal, replace(smtp.form, password="", sender="new@example.com"), "admin")
     assert MailServer.of(shop.personal.templates["Email"]).password == PASSWORD
-    with pytest.raises(BadChannel, match="enter both the user and the password"):
+    with pytest.raises(BadChannel, match="enter both the username and the password"):
         await connect(shop.personal, replace(smtp.form, password="", host="localhost"), "admin")
 
 
@@ -220,7 +220,7 @@ async def test_a_test_page_is_a_text_and_a_call_from_the_connected_number(shop, 
     [
         ({"encryption": "starttls"}, "does not offer STARTTLS on this port; check the port and the encryption"),
         ({"encryption": "ssl"}, "does not accept TLS on this port; check the port and the encryption"),
-        ({"password": "wrong"}, "check the user and the password"),
+        ({"password": "wrong"}, "check the username and password"),
     ],
 )
 async def test_wrong_mail_settings_are_explained_when_connecting_and_when_sending(shop, smtp, changes, problem):

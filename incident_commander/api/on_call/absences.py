@@ -45,7 +45,7 @@ def absences_router(operations: Operations) -> APIRouter:
         actor = actor_of(operator)
         return await _answer(operations.absences.preview(actor, await read_as(AbsenceAsked, request)), actor)
 
-    @router.post(PATH, summary="Enter an absence, and name or ask for cover", openapi_extra=body_of(AbsenceAsked))
+    @router.post(PATH, summary="Create an absence, and assign or request cover", openapi_extra=body_of(AbsenceAsked))
     async def add_absence(request: Request, operator: Acting) -> AbsenceOverview:
         actor = actor_of(operator)
         return await _answer(operations.absences.add(actor, await read_as(AbsenceAsked, request)), actor)

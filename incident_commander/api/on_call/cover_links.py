@@ -31,7 +31,7 @@ def cover_links_router(operations: Operations) -> APIRouter:
     async def show_request(absence_id: AbsenceId, token: str) -> HTMLResponse:
         return await _answer(operations, absence_id, token)
 
-    @router.post(ROUTE, summary="Take shifts as the colleague for whom the link was made")
+    @router.post(ROUTE, summary="Take shifts as the colleague who received the link")
     async def accept_request(
         absence_id: AbsenceId, token: str, schedule: _Schedule = "", confirm: _Confirm = ""
     ) -> HTMLResponse:

@@ -137,7 +137,7 @@ class Client:
         if status == httpx.codes.UNAUTHORIZED:
             raise ImportFailed(f"{self._title} did not accept the API key; check the key and the region")
         if not response.is_success:
-            advice = "check the address of the API, and that the key may read the configuration"
+            advice = "check the address of the API, and that the key has permission to read the configuration"
             raise Refused(f"{self._title} refused to return {url.path} (status {status}); {advice}", status)
 
 
@@ -153,7 +153,7 @@ async def connected(
     if base.scheme not in ("http", "https") or not base.host or base.userinfo or base.query:
         raise ImportFailed("the address of the API must begin with https:// or http://, and contain no password")
     if not all(each.isascii() and each.isprintable() for each in headers.values()):
-        raise ImportFailed("the API key contains a character that keys do not have; copy it again")
+        raise ImportFailed("the API key contains an invalid character; copy it again")
     async with httpx.AsyncClient(headers=dict(headers), timeout=TIMEOUT_SECONDS, follow_redirects=False) as http:
         yield Client(http, title, base, waiting)
 

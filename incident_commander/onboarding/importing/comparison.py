@@ -161,7 +161,7 @@ def _cause(difference: Difference, old: model.Schedule, strangers: set[str], own
     if overlaps(own_overrides):
         return "An override that was added in Incident Commander applies in this period."
     if length < _ROUNDING:
-        return "Handovers here take place on the full minute."
+        return "Incident Commander rounds handover times to a whole minute."
     if overlaps(old.overrides):
         return "An override in this period probably could not be converted exactly."
     if length == _CLOCK_CHANGE:

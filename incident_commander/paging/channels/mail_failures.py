@@ -3,9 +3,9 @@
 import smtplib
 import ssl
 
-_LOGIN_REJECTED = "the mail server rejected the login with {code}; check the user and the password"
+_LOGIN_REJECTED = "the mail server rejected the login with {code}; check the username and password"
 _REPLIES = {
-    530: "the mail server requires a login or encryption (530); check the user, the password and the encryption",
+    530: "the mail server requires a login or encryption (530); check the username, password and encryption",
     534: _LOGIN_REJECTED,
     535: _LOGIN_REJECTED,
     538: "the mail server allows a login only with encryption (538); choose STARTTLS or TLS",

@@ -73,7 +73,7 @@ class TwilioLine:
         """Return the form fields of the request that sends a page which can be answered."""
         lines = [*prompt.subjects, message.note] if message.note else list(prompt.subjects)
         if prompt.unnamed:
-            lines.append(f"Your answer will not apply to {counted(prompt.unnamed, 'other incident')}.")
+            lines.append(f"Your response will not apply to {counted(prompt.unnamed, 'other incident')}.")
         if self.is_call:
             twiml = ask_for_key(prompt.keys_url, "This is Incident Commander", *lines)
             return {"Twiml": twiml, "Timeout": str(RING_SECONDS), "StatusCallback": prompt.report_url}

@@ -155,7 +155,7 @@ async def _body(answer: httpx.Response) -> bytes:
     host = answer.url.host
     if answer.status_code == httpx.codes.UNAUTHORIZED and "basic" in answer.headers.get("www-authenticate", "").lower():
         remedy = (
-            "check the user and the password" if answer.url.userinfo else "write it as https://USER:PASSWORD@HOST/PATH"
+            "check the username and password" if answer.url.userinfo else "write it as https://USER:PASSWORD@HOST/PATH"
         )
         raise CalendarUnreadable(f"{host} answered 401 because the schedule's address needs a login; {remedy}")
     if not answer.is_success:

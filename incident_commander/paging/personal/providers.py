@@ -108,6 +108,6 @@ class MailServer:
         if self.encryption not in ENCRYPTIONS:
             raise BadChannel("choose STARTTLS, TLS or no encryption")
         if bool(self.user) != bool(self.password):
-            raise BadChannel("enter both the user and the password, or neither if the server needs no login")
+            raise BadChannel("enter both the username and the password, or neither if the server needs no login")
         if not f"{self.user}{self.password}{self.sender}".isprintable():
             raise BadChannel("the user, the password and the sender cannot contain line breaks or tabs")

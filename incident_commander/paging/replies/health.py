@@ -24,7 +24,7 @@ def replies_row(settings: Settings, routing: Routing) -> HealthRow | None:
     if people := sorted({person for person, line in lines if line.account is None}):
         detail = (
             f"Replies, key presses and delivery reports are off for {some_of(people, _MAX_NAMES)}, because their "
-            "Twilio URL has an API key. Use the account's auth token, with which Twilio signs its requests."
+            "Twilio URL uses an API key. Use the account's auth token instead, because Twilio signs requests with it."
         )
         return HealthRow(name=NAME, state="degraded", detail=detail)
     return HealthRow.untested(

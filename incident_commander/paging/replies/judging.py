@@ -18,7 +18,7 @@ from ..routes.routing import Routing
 from .outcomes import with_escalation
 from .sent_pages import PagedIncident
 
-_CHANGED = "The incident has changed since that page, so your answer was not applied."
+_CHANGED = "The incident has changed since that page, so your response had no effect."
 _ONLY_ASKED = "You were asked to join as a responder, so there is no next step to escalate to."
 
 
@@ -112,7 +112,7 @@ class AnsweredIncident:
         """Return the keys of the page's escalations that still wait for an answer. Raises NotApplied if none does."""
         if self.incident.ended_at is not None:
             what = "was merged into another one" if self.history.was_merged else "has ended"
-            raise NotApplied(f"That incident {what}, so your answer was not applied.")
+            raise NotApplied(f"That incident {what}, so your response had no effect.")
         routes = [
             plan.routes[key] for of in self.paged.steps if (key := of.route.removeprefix(FALLBACK)) in plan.routes
         ]

@@ -20,7 +20,7 @@ _CALL_REPORTS: dict[str, tuple[PageOutcome, str]] = {
     "canceled": ("unanswered", "The call was cancelled"),
     "busy": ("unanswered", "The line was busy"),
     "no-answer": ("unanswered", "The call was not answered"),
-    "completed": ("unanswered", "The call ended without an answer, and may have reached voicemail"),
+    "completed": ("unanswered", "The call ended without a key press, and may have reached voicemail"),
 }
 """Twilio's final statuses that mean that a page was missed. Other statuses change nothing, whatever their order."""
 

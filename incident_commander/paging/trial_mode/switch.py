@@ -24,7 +24,7 @@ MIN_PAUSE = timedelta(hours=24)
 """If trial mode is started again sooner than this, it keeps its limit, so that restarting it cannot lengthen it."""
 
 _WHILE_ON = (
-    "Real alerts page nobody, and no action runs automatically, so keep relying on your other pager. "
+    "Real alerts do not page anybody, and no action runs automatically, so keep relying on your other pager. "
     "Test pages, declared incidents and handovers still page."
 )
 _AT_THE_END = "Alerts that are still firing then page from the first step of their route, unless they are acknowledged."
@@ -75,7 +75,7 @@ class TrialModeSwitch:
                 trial = trial.updated({"is_reminded": running.is_reminded})
             await _record(unit, "trial_mode.changed" if running else "trial_mode.started", trial, now)
             change = f"{by} changed the end of trial mode." if running else f"{by} started trial mode."
-            body = f"{change} {_WHILE_ON} Paging resumes by itself on {trial.end_text}."
+            body = f"{change} {_WHILE_ON} Paging resumes automatically on {trial.end_text}."
             await self._tell(unit, self._everybody(now), f"Paging is off until {trial.end_text}", body)
         self._notifications.courier.wake()
         return trial
@@ -112,7 +112,7 @@ class TrialModeSwitch:
         """Remind the admins. If none of them has a channel, remind everybody who was told of the start."""
         await put_trial_mode(unit, trial.updated({"is_reminded": True}))
         channels = self._channels_of(admins(self._notifications.routing)) or self._everybody(now)
-        body = f"Trial mode ends on {trial.end_text}, and paging resumes by itself. {_AT_THE_END}"
+        body = f"Trial mode ends on {trial.end_text}, and paging resumes automatically. {_AT_THE_END}"
         await self._tell(unit, channels, f"Paging resumes on {trial.end_text}", body)
 
     async def _record_expiry(self, unit: Unit, trial: TrialMode, now: datetime) -> None:

@@ -30,7 +30,7 @@ _LOCKED = (
     "This number has sent too many wrong codes, so replies are ignored for up to an hour. Use the link in the page."
 )
 _NO_LONGER_VALID = "This page can no longer be answered from this number."
-_REPEATED = "You have already sent this answer, so nothing was changed."
+_REPEATED = "You have already sent this response, so nothing was changed."
 
 
 class _Result(NamedTuple):
@@ -115,7 +115,7 @@ class PhoneAnswers:
         if not page.incidents:
             confirmed = LastTest(state="confirmed", at=page.sent_at)
             await record_channel_test(self._database, unit, self._routing, page.channel, confirmed)
-            return _Result(True, f"The test worked. For a real page, this answer would {answer} the incident.")
+            return _Result(True, f"The test worked. For a real page, this response would {answer} the incident.")
         results = [await self._apply(unit, page, each, answer) for each in page.incidents if each.is_named]
         if len(page.incidents) == 1:
             return results[0]
@@ -136,7 +136,7 @@ class PhoneAnswers:
         except NotApplied as refusal:
             return _Result(False, str(refusal))
         except (UnknownIncident, NotPossible):
-            return _Result(False, "That incident has ended, so your answer was not applied.")
+            return _Result(False, "That incident has ended, so your response had no effect.")
 
     async def _acknowledge(self, unit: Unit, answered: AnsweredIncident, reason: str) -> str:
         share, others_remain = answered.to_acknowledge()

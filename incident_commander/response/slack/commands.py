@@ -77,7 +77,7 @@ class SlashCommands:
             {"title": title, "service": _unquoted(service), "severity": severity.lower(), "description": description}
         )
         if not self._rights(sent).has("respond", [asked.service]):
-            raise Forbidden(f"your account needs the role responder for {asked.service}")
+            raise Forbidden(f"your account needs the responder role for {asked.service}")
         declared = await declare(self.database, self.intake, self.routing, sent.by, asked)
         return f"{declared.notice}\n{page_of(self.ops, declared.incident_id)}"
 
@@ -86,7 +86,7 @@ class SlashCommands:
         async with self.database.read() as unit:
             services = (await unit.incidents.get(key)).established_services
         if not self._rights(sent).has("respond", services):
-            raise Forbidden("your account needs the role responder for a service of this incident")
+            raise Forbidden("your account needs the responder role for a service of this incident")
         return (await add_responder(self.database, self.routing, key, sent.by, asked)).notice
 
     def _rights(self, sent: SlashCommand) -> Rights:

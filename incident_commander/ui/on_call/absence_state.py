@@ -63,7 +63,9 @@ class AbsenceState(OnCallState):
             confirmed = confirmed_warnings(self, form)
             absence = (await operations.absences.accept(_actor(operations), form["id"], asked, confirmed)).absence
             cover = absence.covers[-1]
-            return f"{cover.person} now covers for {absence.person} in {cover.schedule or 'all remaining schedules'}."
+            return (
+                f"{cover.person} is now covering for {absence.person} in {cover.schedule or 'all remaining schedules'}."
+            )
 
         await apply_change(self, CONTROL, form, change)
 

@@ -54,7 +54,7 @@ def absence_dialogs() -> rx.Component:
             rx.el.input(type="hidden", name="id"),
             field("Person", "who", read_only=True),
             field("Absence", "when", read_only=True),
-            rx.el.p("They get their shifts back, and everybody who covers is notified.", class_name="wide"),
+            rx.el.p("They get their shifts back, and everybody who is covering is notified.", class_name="wide"),
             confirmation(OnCallState.override_warnings, "Cancel it anyway"),
             dismiss="Keep it",
         ),

@@ -36,7 +36,7 @@ def download_button() -> rx.Component:
 
 def _group(group: GroupRow) -> rx.Component:
     return rx.el.li(
-        rx.el.h4(group.title),
+        rx.cond(group.title != "", rx.el.h4(group.title)),
         rx.foreach(group.problems, lambda each: rx.el.p(rx.el.strong(each.subjects), ": ", each.text)),
         rx.cond(group.more != "", muted(group.more)),
         muted("What to do: ", group.advice),

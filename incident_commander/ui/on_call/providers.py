@@ -108,7 +108,7 @@ def _twilio_dialog() -> rx.Component:
         field("Account SID", "sid", required=True, placeholder="AC…", spell_check=False),
         _secret("Auth token", "token"),
         field("Twilio phone number", "number", wide=False, required=True, **_PHONE),
-        field("Send a test text to (optional)", "test_to", wide=False, type="tel"),
+        field("Phone number for a test SMS (optional)", "test_to", wide=False, type="tel"),
         muted("The token is stored encrypted, and is never shown again. To keep a saved token, leave the field empty."),
         replies,
     )

@@ -78,10 +78,11 @@ def _dialogs() -> list[rx.Component]:
             "Start trial mode",
             TrialModeState.turn_on,
             explanation(
-                "Use trial mode while your old pager is still on duty. Real alerts page nobody, and no action runs "
+                "Use trial mode while you still rely on your old paging tool. "
+                "Real alerts do not page anybody, and no action runs "
                 "automatically. Each incident shows who would have been paged."
             ),
-            explanation("Everybody on call is notified now. When the trial ends, paging resumes by itself."),
+            explanation("Everybody on call is notified now. When the trial ends, paging resumes automatically."),
             days(f"Length in days (at most {MAX_DAYS})"),
             reason("Reason (optional)", required=False),
         ),

@@ -16,7 +16,7 @@ def trial_mode_banner() -> rx.Component:
     trial = LiveState.trial_mode
     banner = rx.el.p(
         rx.el.strong(trial.headline),
-        " Real alerts page nobody, and no action runs automatically. ",
+        " Real alerts do not page anybody, and no action runs automatically. ",
         rx.cond(trial.by != "", rx.el.a("Manage trial mode", href=ON_CALL_PATH)),
         class_name="kill-banner trial-banner",
         id="trial-banner",
@@ -33,7 +33,7 @@ def withheld_pages() -> rx.Component:
             first_rows(LiveState.withheld, _withheld, SHOWN_PAGES),
             muted(
                 "Trial mode was on, so none of these pages was sent. "
-                f"Steps are added when they fall due, for up to {MAX_RECORDED_ROUNDS} rounds."
+                f"Each step appears when it would have paged, for up to {MAX_RECORDED_ROUNDS} rounds."
             ),
             name="withheld",
         ),

@@ -55,7 +55,7 @@ def _own_part(absence: AbsenceOverview, colleague: str) -> str:
     own = dict.fromkeys(each.schedule for each in absence.shifts if colleague in each.covered_by)
     covers = {each.schedule for each in absence.covers if each.person == colleague}
     agreed = [name for name in own if covers & {None, name}]
-    sentences = [f"You cover for {absence.person} in {people_text(agreed)}."] if agreed else []
+    sentences = [f"You are covering for {absence.person} in {people_text(agreed)}."] if agreed else []
     if moved := [name for name in own if name not in agreed]:
         sentences.append(f"While {absence.person} is away, you are on call for {people_text(moved)} as listed.")
     return " ".join(sentences)

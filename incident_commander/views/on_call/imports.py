@@ -34,7 +34,12 @@ class ProblemRow(Value):
 
 
 class GroupRow(Value):
-    """Similar findings. `more` says how many are not listed, and is empty if all are."""
+    """Similar findings.
+
+    Attributes:
+        title: The heading. It is empty if the previous group has the same one.
+        more: How many findings are not listed. It is empty if all are.
+    """
 
     title: str
     problems: list[ProblemRow]
@@ -88,8 +93,8 @@ def report_view(report: Report) -> ReportView:
         is_proven=report.proof.is_complete,
         differences=shortened(report.proof.differences),
         not_compared=shortened(report.proof.not_compared),
-        urgent=[_group_row(each) for each in report.urgent[:MAX_GROUPS]],
-        other=[_group_row(each) for each in report.other[:MAX_GROUPS]],
+        urgent=_group_rows(report.urgent),
+        other=_group_rows(report.other),
         other_title=f"Other findings ({len(report.other):,})",
         unlisted=f"The full report has {counted(unlisted, 'more group')} of findings." if unlisted else "",
     )
@@ -136,13 +141,22 @@ def _heartbeat_rows(imported: Definition, pinged: Sequence[Heartbeat]) -> Iterat
         yield HeartbeatRow(name=name, status=f"Paused.{ping} {key}", fingerprint=fingerprint, minutes=minutes)
 
 
-def _group_row(group: FindingGroup) -> GroupRow:
+def _group_rows(groups: Sequence[FindingGroup]) -> list[GroupRow]:
+    rows = []
+    previous_title = ""
+    for group in groups[:MAX_GROUPS]:
+        rows.append(_group_row(group, "" if group.title == previous_title else group.title))
+        previous_title = group.title
+    return rows
+
+
+def _group_row(group: FindingGroup, title: str) -> GroupRow:
     problems = [
         ProblemRow(subjects=_cut(some_of(each.subjects, MAX_PROBLEMS)), text=_cut(each.text))
         for each in group.problems[:MAX_PROBLEMS]
     ]
     more = _more(len(group.problems) - MAX_PROBLEMS)
-    return GroupRow(title=group.title, problems=problems, more=more, advice=group.advice)
+    return GroupRow(title=title, problems=problems, more=more, advice=group.advice)
 
 
 def _more(number: int) -> str:

@@ -51,6 +51,6 @@ async def preview(operations: Operations, by: str, typed: dict[str, str], within
         return outlook
     title, holder = related[0].title, related[0].taken_by
     if holder and not is_worse(asked.severity, related[0].severity):
-        joins = f"If it joins “{title}”, which {holder} has acknowledged, nobody is paged."
+        joins = f"If it is added to “{title}”, which {holder} has acknowledged, nobody is paged."
         return Outlook(False, f"{outlook.sentence.removesuffix('.')} if it opens a new incident. {joins}")
-    return Outlook(True, f"{outlook.sentence} It may join the open incident “{title}”.")
+    return Outlook(True, f"{outlook.sentence} It may be added to the open incident “{title}”.")

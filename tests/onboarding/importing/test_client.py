@@ -89,5 +89,5 @@ async def test_a_refused_core_resource_fails_the_import():
 async def test_pages_that_never_end_fail_the_import(source, mock, path, page):
     api = mock()
     api.paths[path] = page
-    with pytest.raises(ImportFailed, match="does not end"):
+    with pytest.raises(ImportFailed, match="too many pages of results"):
         await imported(source, api)

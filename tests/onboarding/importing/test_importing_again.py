@@ -130,7 +130,7 @@ def test_a_removed_person_returns_only_with_a_confirmation():
 
     assert "Ben" in plan.routes["people"]
     assert plan.overwrites == (
-        "You removed the person Ben. That would be undone, because a change in Opsgenie needs it.",
+        "You removed the person Ben. The import would restore it, because a change in Opsgenie needs it.",
     )
 
 

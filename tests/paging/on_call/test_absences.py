@@ -144,7 +144,7 @@ async def test_cover_for_a_renamed_schedule_is_asked_for_again(crew):
 async def test_lost_backups_and_routes_that_name_the_person_need_a_confirmation(crew):
     named = '[[routes]]\nservices = "db"\nnotify = "ana"\n[[routes]]'
     crew.edit(routes(rotation("shop", "ana", "ben")).replace("[[routes]]", named))
-    with pytest.raises(Unconfirmed, match=r"ben would have no backup .* Route 1 pages ana by name"):
+    with pytest.raises(Unconfirmed, match=r"ben would have no backup .* Route 1 pages ana directly"):
         await crew.go_away("ana", 1, 5, confirmed=(), cover="ben")
     assert (crew.on_call.away, await crew.messages()) == ((), {})
 
@@ -216,10 +216,10 @@ async def test_each_person_reads_what_has_changed_for_them(crew):
     assert subjects["ana"].startswith("ben covers for ana in shop")
     assert subjects["ben"].startswith("You gain shifts in shop and lose shifts in backup, because ana is away")
     assert subjects["cy"].startswith("You are on call for backup from now until Mon 8 Jan 12:00 UTC, because ana is")
-    assert "You cover for ana in shop." in cover_page(decided_overview(decision, own("ben")), "ben")
+    assert "You are covering for ana in shop." in cover_page(decided_overview(decision, own("ben")), "ben")
 
 
 async def test_the_card_does_not_say_that_the_next_backup_has_agreed_to_cover(crew):
     decision = await crew.accept("cy", await crew.go_away("ana", 0, 21))
     card = cover_page(decided_overview(decision, own("ben")), "ben")
-    assert ("You cover" in card, "you are on call for backup as listed" in card) == (False, True)
+    assert ("You are covering" in card, "you are on call for backup as listed" in card) == (False, True)

@@ -87,7 +87,7 @@ async def test_a_colleague_without_an_account_accepts_from_their_link_after_conf
         asked = (await browser.post(link["dev"])).text
         assert ("dev would be both on call and the backup" in asked, page.on_call("primary")) == (True, "cleo")
         confirm = html.unescape(re.search(r'action="([^"]+)"', asked)[1])
-        assert "You cover for cleo in primary" in (await browser.post(link["dev"] + confirm)).text
+        assert "You are covering for cleo in primary" in (await browser.post(link["dev"] + confirm)).text
         late = await browser.post(link["ben"])
         assert (late.status_code, "already covered by dev" in late.text, page.on_call("primary")) == (409, True, "dev")
         await page.team.operator.delete(f"{PATH}/{absence['id']}")

@@ -158,7 +158,7 @@ async def test_a_late_answer_changes_nothing(shop, change, word):
     await shop.fire("Errors", "high")
     code = shop.last(ANA).code
     await change(shop)
-    assert "your answer was not applied. https://ic.example/ops" in await shop.texts(ANA, f"{word} {code}")
+    assert "your response had no effect. https://ic.example/ops" in await shop.texts(ANA, f"{word} {code}")
     assert (await shop.settle(), (await shop.incident("Errors")).taken_by) == ([], "")
 
 
@@ -167,7 +167,7 @@ async def test_an_answer_does_not_cover_an_alert_that_recurred_before_paging_not
     await shop.intake.accept([shop.alerts.pop("Errors").updated({"status": "resolved", "ends_at": shop.now})])
     shop.clock.at += timedelta(seconds=1)
     await shop.post("Errors")
-    assert "not applied" in await shop.texts(ANA, shop.last(ANA).code)
+    assert "had no effect" in await shop.texts(ANA, shop.last(ANA).code)
 
 
 async def test_an_alert_that_was_merged_in_after_the_page_is_paged_again(shop):

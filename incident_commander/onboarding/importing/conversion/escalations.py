@@ -84,7 +84,7 @@ def timeline_of(merge: Merge, escalation: Escalation, targets: Targets) -> Timel
     if not steps:
         return Timeline() if escalation.is_complete and not escalation.steps else None
     if (first := min(steps)) > 0:
-        report(f"Its first page is sent at once, instead of at minute {first:g}.", affects_paging=False)
+        report(f"Its first page is sent immediately, instead of at minute {first:g}.", affects_paging=False)
     times = [0, *list(steps)[1:]]
     if any(later - earlier > MAX_WAIT_MINUTES for earlier, later in pairwise(times)):
         report("A wait of more than 24 hours was shortened to 24 hours.", affects_paging=False)

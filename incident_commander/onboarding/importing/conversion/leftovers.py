@@ -29,7 +29,8 @@ def settle_leftovers(merge: Merge, in_overrides: Collection[str]) -> None:
         if name in used:
             merge.section(key)[name] = entry
             merge.overwrites.append(
-                f"You removed the {KINDS[key]} {name}. That would be undone, because a change in {merge.tool} needs it."
+                f"You removed the {KINDS[key]} {name}. The import would restore it, "
+                f"because a change in {merge.tool} needs it."
             )
     for name in sorted(gone):
         key, entry = entries[name]
@@ -56,7 +57,9 @@ def _reachable(names: Iterable[str], entries: dict[str, tuple[str, Document]]) -
 def _finding(tool: str, key: str, name: str, *, is_used: bool) -> Finding:
     reason = "Blocked or deleted" if key == "people" else "Deleted, disabled or empty"
     if is_used:
-        problem = f"{reason} in {tool}, but kept here, because of an entry or an override that you added or edited."
+        problem = (
+            f"{reason} in {tool}, but kept here, because an entry or override that you added or edited still needs it."
+        )
         advice = "If they should no longer be paged, remove them on the On call page."
     else:
         problem = f"{reason} in {tool}, and therefore removed here too."

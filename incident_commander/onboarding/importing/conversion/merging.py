@@ -100,14 +100,15 @@ class Merge:
             problem = (
                 f"{'Removed' if here is None else 'Edited'} here and unchanged in {self.tool}, so your change is kept."
             )
-            advice = "Nothing, unless you no longer want your change."
+            advice = "No action is needed if you want to keep your change."
             about = "rule" if kind == "route" else kind
             self.findings.append(
                 Finding(kind=about, subject=name, problem=problem, advice=advice, affects_paging=False)
             )
         elif changed == "both" and here is None:
             self.overwrites.append(
-                f"You removed the {kind} {name}. That would be undone, because of a later change in {self.tool}."
+                f"You removed the {kind} {name}. The import would restore it, "
+                f"because it was later changed in {self.tool}."
             )
         elif changed == "both":
             what = "contact details of" if kind == "person" else kind
@@ -144,7 +145,7 @@ class Merge:
             else "overrides, calendar links and open incidents refer to it"
         )
         problem = f"The name in {self.tool} is now {wanted}. The name here stays the same, because {reason}."
-        advice = "Nothing. Later imports still recognise the entry."
+        advice = "No action is needed. Later imports still recognise the entry."
         self.findings.append(
             Finding(kind=KINDS[key], subject=name, problem=problem, advice=advice, affects_paging=False)
         )

@@ -39,8 +39,8 @@ _REMARKS = {
         False,
     ),
     "aliases": (
-        "Some other names were not added for {names}, because a name can give a person the rights of an account.",
-        "If a calendar or Slack uses such a name, add it to the right person on the People tab of the On call page.",
+        "Some aliases were not imported for {names}, because an alias can grant the permissions of an account.",
+        "If a calendar or Slack uses such an alias, add it to the right person on the People tab of the On call page.",
         False,
     ),
     "new": (
@@ -110,7 +110,9 @@ def _update(merge: Merge, person: Person, name: str, remarks: _Remarks) -> None:
         entry.update(_contacts(person, name, remarks))
         merge.versions.remember(origin, merge.comparable("people", entry))
         if entry["notify"]:
-            merge.overwrites.append(f"{name} has no channel, and would get their contacts from {merge.tool}.")
+            merge.overwrites.append(
+                f"{name} has no channel, so their contact details would be imported from {merge.tool}."
+            )
     elif not addresses_of(contacts) <= addresses_of(entry):
         remarks["kept"].append(name)
 

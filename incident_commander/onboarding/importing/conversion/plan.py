@@ -66,7 +66,7 @@ def plan_import(
         RoutingError: The organisation has nobody who could be paged.
     """
     if not organisation.people:
-        raise RoutingError(f"{organisation.tool} returned no users; check that the API key may read them")
+        raise RoutingError(f"{organisation.tool} returned no users; check that the API key has permission to read them")
     merge = Merge(organisation.tool, _validated(current) if current else {}, accounts, memory or Memory())
     imported_before = {each.get(ORIGIN) for each in merge.section("people").values()}
     people = merge_people(merge, list({each.id: each for each in organisation.people}.values()), accounts)

@@ -180,7 +180,8 @@ def _last_route(merge: Merge, routes: Sequence[Route]) -> Finding:
         kind="account",
         subject="All other alerts",
         problem=f"Alerts that match no other route page {some_of(paged, MAX_ESCALATIONS_AT_ONCE) or 'nobody'}.",
-        advice="Check in trial mode that each sender's alerts take the intended route. To page somebody else for the "
+        advice="Use trial mode to check that each sender's alerts take the intended route. "
+        "To page somebody else for the "
         "rest, edit the last route on the Escalation tab of the On call page.",
         affects_paging=len(routes) > 1,
     )

@@ -56,7 +56,9 @@ class Rules:
                 steps = steps_of(routed.timeline, self._targets, f"{key}-{seen[key]}", name)
                 routes.append({"name": name} | conditions | steps)
             else:
-                problem = "The rule notifies nobody of all remaining alerts. Here, the last route pages for them."
+                problem = (
+                    "The rule mutes all remaining alerts. Here, those alerts take the last route and page somebody."
+                )
                 self._report(routed.rule, problem, "Add a route that notifies nobody for the alerts that may be muted.")
             if not conditions:
                 break
@@ -77,9 +79,9 @@ class Rules:
     def _report_differences(self, rule: Rule, *, mutes: bool) -> None:
         if unknown := ", ".join(f"“{each}”" for each in rule.unknown_conditions):
             effect = (
-                "The rule notifies nobody, so it was left out, and its alerts page by the following routes."
+                "The rule mutes alerts, so it was left out. Those alerts now take the later routes and can page people."
                 if mutes
-                else "The rule now matches more alerts, which also page the people of the later rules that may apply."
+                else "The rule now matches more alerts. They also page the people in any later rule that could match."
             )
             self._report(rule, f"These conditions could not be converted: {unknown}. {effect}", _ADD_CONDITIONS)
         elif mutes and rule.windows:

@@ -94,7 +94,7 @@ class _Conversion:
         changes = self.overrides(rotations, layers)
         if self.schedule.ical_overrides:
             problem = "The calendar of overrides was not imported, because a rotation cannot have one."
-            self._report(problem, "Add its coming events as overrides on the On call page.")
+            self._report(problem, "Add its upcoming events as overrides on the On call page.")
         if not layers:
             problem = "The schedule was not imported, because it has no current or future shifts for any person."
             self._report(problem, "If you still need it, add it on the On call page, and add it to its routes.")
@@ -192,7 +192,7 @@ class _Conversion:
             f"The override from {time_text(override.starts_at, self.zone)} to {time_text(override.ends_at, self.zone)}"
         )
         if self._names(override.people):
-            problem = f"{subject} was not fully imported, because an override here replaces people one for one."
+            problem = f"{subject} was not fully imported, because an override here replaces one person with one other."
         elif override.people:
             problem = f"{subject} is for a deleted user, so the people who are scheduled stay on call."
         else:

@@ -115,7 +115,9 @@ class Targets:
         merge, origin = self._merge, self._merge.origin("backup", old_id)
         schedule = merge.section("schedules").get(name) or merge.withheld[name][1]
         if not schedule.get("layers"):
-            problem = "The next person in a calendar cannot be paged, so such a step pages the person on call instead."
+            problem = (
+                "A calendar schedule cannot page the next person on call, so the step pages the current one instead."
+            )
             self._report(self._old_schedules[old_id], problem, "Add a backup to the routes that use this schedule.")
             return name
         earlier = merge.earlier_name("schedules", origin)

@@ -78,13 +78,13 @@ def unavailable(subject: str) -> Finding:
         kind="account",
         subject=subject,
         problem="These could not be read, because your plan or the API key does not include them.",
-        advice="If you use them, import again with a key that may read the whole configuration.",
+        advice="If you use them, import again with a key that has permission to read the whole configuration.",
     )
 
 
 def endless(path: str) -> ImportFailed:
     """Return the error for a list whose pages repeat or never end."""
-    return ImportFailed(f"the list {path} does not end; check the address of the API, and try again")
+    return ImportFailed(f"{path} returned too many pages of results; check the address of the API, and try again")
 
 
 def segment(identifier: str) -> str:

@@ -79,7 +79,7 @@ def enter(before: Situation, actor: Actor, asked: AbsenceAsked) -> Decision:
         ask=tuple(dict.fromkeys(_colleague(before, "ask", each, person) for each in asked.ask)),
     )
     _check_room(before, absence)
-    cause = f"{actor.name} entered that {person} is away {period_of(absence, before.now)}."
+    cause = f"{actor.name} marked {person} as away {period_of(absence, before.now)}."
     if asked.cover:
         cover = AgreedCover(person=_colleague(before, "cover", asked.cover, person), since=before.now)
         _check_present(before, "cover", cover.person, uncovered_shifts(before.on_call, absence, before.now))
@@ -100,7 +100,7 @@ def cover(before: Situation, actor: Actor, absence_id: str, asked: CoverAsked) -
     if not wanted:
         others = list(dict.fromkeys(name for each in shifts for name in each.covered_by))
         taken = f"these shifts are already covered by {people_text(others)}"
-        raise AlreadyCovered(taken if others else f"{absence.person} has no such shift left to cover")
+        raise AlreadyCovered(taken if others else f"{absence.person} has no matching shifts that need cover")
     if not actor.acts_for_others and not may_volunteer(before.on_call, absence, person, wanted):
         raise Forbidden("you can cover only if you were asked, or if you share the schedule")
     _check_present(before, "person", person, wanted)
@@ -115,7 +115,7 @@ def cover(before: Situation, actor: Actor, absence_id: str, asked: CoverAsked) -
     turns = (turn for each in wanted for turn in on_call.turns(each.schedule, each.start, each.end))
     if all(each in left for each in wanted) or not any(person in turn.people for turn in turns):
         problem = f"{person} is already on call during these shifts, or an override replaces them"
-        raise BadAbsence("person", person, problem, "another colleague has to take them")
+        raise BadAbsence("person", person, problem, "ask another colleague to cover these shifts")
     told = [person]
     if not left:
         told += absence.asked
@@ -193,7 +193,7 @@ def _colleague(situation: Situation, part: str, name: str, absent: str) -> str:
     if colleague == absent:
         raise BadAbsence(part, name, "a person cannot cover for themselves", "choose somebody else")
     if not situation.routing.named[colleague].is_reachable:
-        problem = f"there is no channel on which to page {colleague}"
+        problem = f"{colleague} has no channel and cannot be paged"
         raise BadAbsence(part, name, problem, "add one for them, or choose somebody else")
     return colleague
 
@@ -201,7 +201,7 @@ def _colleague(situation: Situation, part: str, name: str, absent: str) -> str:
 def _check_present(situation: Situation, part: str, colleague: str, shifts: Sequence[AbsentShift]) -> None:
     if shifts and not any(is_free(situation.on_call, colleague, each) for each in shifts):
         problem = f"these shifts are during the absence of {colleague}"
-        raise BadAbsence(part, colleague, problem, "another colleague has to take them")
+        raise BadAbsence(part, colleague, problem, "ask another colleague to cover these shifts")
 
 
 def _check_room(situation: Situation, absence: StoredAbsence) -> None:

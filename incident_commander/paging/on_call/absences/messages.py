@@ -67,7 +67,7 @@ def still_on_call(on_call: OnCall, shifts: Sequence[AbsentShift], asked: Sequenc
         return "You have no uncovered shifts in this period."
     listed = _listed("You stay on call for these shifts until somebody accepts them:", on_call, shifts, now)
     if not asked:
-        return f"{listed}\nNo colleague could be asked. Choose somebody to cover on the On call page."
+        return f"{listed}\nNo colleagues were available to ask. Choose somebody to cover on the On call page."
     return f"{listed}\n{people_text(asked)} {'have' if len(asked) > 1 else 'has'} been asked."
 
 

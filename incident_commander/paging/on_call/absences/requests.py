@@ -61,9 +61,19 @@ class AbsenceAsked(Value):
     def period(self, now: datetime) -> tuple[datetime, datetime]:
         """Return the start and the end. A start in the past is treated as `now`. Raises BadAbsence."""
         if self.starts_at and self.first_day:
-            raise BadAbsence("first_day", str(self.first_day), "the start is given twice", "leave out 'starts_at'")
+            raise BadAbsence(
+                "first_day",
+                str(self.first_day),
+                "'starts_at' and 'first_day' cannot be used together",
+                "leave out 'starts_at'",
+            )
         if self.ends_at and self.last_day:
-            raise BadAbsence("last_day", str(self.last_day), "the end is given twice", "leave out 'ends_at'")
+            raise BadAbsence(
+                "last_day",
+                str(self.last_day),
+                "'ends_at' and 'last_day' cannot be used together",
+                "leave out 'ends_at'",
+            )
         start = self._midnight(self.first_day) if self.first_day else self.starts_at or now
         end = self._midnight(self.last_day + timedelta(days=1)) if self.last_day else self.ends_at
         field = "last_day" if self.last_day else "ends_at"
@@ -129,5 +139,5 @@ class Actor:
         """Raise Forbidden unless the actor may act for this person."""
         if not self.may_act_for(person):
             raise Forbidden(
-                "this needs an account that is linked to the person, or the role responder for all services"
+                "this needs an account that is linked to the person, or the responder role for all services"
             )

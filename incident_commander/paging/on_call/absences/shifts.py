@@ -82,7 +82,9 @@ def limits_of(routing: Routing, absence: Absence, now: datetime) -> list[str]:
     found = []
     if numbers:
         routes = f"Routes {people_text(numbers)} page" if len(numbers) > 1 else f"Route {numbers[0]} pages"
-        found.append(f"{routes} {person} by name, even during the absence. An admin can change that under Escalation.")
+        found.append(
+            f"{routes} {person} directly, even while they are away. An admin can change this on the Escalation tab."
+        )
     for name in (name for name, each in on_call.schedules.items() if each.is_external):
         if not on_call.is_known(name):
             found.append(f"The calendar of {name} could not be read, so its shifts are not listed yet.")

@@ -22,13 +22,15 @@ class Order(NamedTuple):
 
 USUAL_ORDER = "usual"
 ORDERS: Mapping[str, Order] = {
-    USUAL_ORDER: Order("Push at once, a text after two minutes, a call after five", {"email": 0, "sms": 2, "call": 5}),
-    "text": Order("Push and a text at once, a call after two minutes", {"email": 0, "sms": 0, "call": 2}),
-    "all": Order("Push, a text and a call at once", {"email": 0, "sms": 0, "call": 0}),
-    "no-call": Order("Push and a text at once, and no call", {"email": 0, "sms": 0, "call": None}),
+    USUAL_ORDER: Order(
+        "Push immediately, text after 2 minutes, call after 5 minutes", {"email": 0, "sms": 2, "call": 5}
+    ),
+    "text": Order("Push and text immediately, call after 2 minutes", {"email": 0, "sms": 0, "call": 2}),
+    "all": Order("Push, text and call immediately", {"email": 0, "sms": 0, "call": 0}),
+    "no-call": Order("Push and text immediately, no call", {"email": 0, "sms": 0, "call": None}),
 }
 ORDER_CHOICES = [(key, order.label) for key, order in ORDERS.items()]
-ORDER_LABEL = "Order of pages (by default, email is sent at once)"
+ORDER_LABEL = "Notification order (by default, email is sent immediately)"
 _DECIMALS = 6
 
 

@@ -38,7 +38,7 @@ def route_form(draft: Draft, subject: str) -> Form:
         select("repeat", "Repeat the steps", repeat, ({repeat: f"{repeat} times"} | _REPEATS).items()),
         FormField(
             name="page_risks_outside",
-            label="Working hours (optional). A risk that can wait pages only during these hours.",
+            label="Working hours (optional). Non-urgent risks page only during these hours.",
             value="; ".join(route.get("page_risks_outside", ())),
             example=HOURS_EXAMPLE,
             wide=True,
@@ -93,7 +93,7 @@ def _wait_fields(route: Document, later_steps: int) -> list[FormField]:
             FormField(
                 name=f"wait-{step}",
                 label=f"Wait after step {step} (minutes)",
-                example="Same as after step 1",
+                example="Same as step 1",
                 kind="number",
                 value=own.get(step, ""),
             )

@@ -19,7 +19,7 @@ def single_shifts(event: Recurrence) -> tuple[list[model.Rotation], date | None]
         ValueError: The shift recurs more often than daily.
     """
     if event.shift.frequency not in ("daily", "weekly", "monthly"):
-        raise ValueError("only daily, weekly and monthly events can be listed")
+        raise ValueError("only daily, weekly and monthly events are supported")
     rotations: list[model.Rotation] = []
     now = event.now
     past_days = (now - min(event.duration, LISTED_PERIOD) - event.moment(event.start)).days

@@ -28,8 +28,8 @@ def rules_of(
         if integration in senders:
             rules += _rules(integration, own, findings, is_alone=len(senders) == 1)
         elif any(each.escalation_chain_id for each in own):
-            problem = "The routes for paging by hand were not imported."
-            advice = "To page somebody by hand, use Declare an incident or Add a responder."
+            problem = "The routes for direct paging were not imported."
+            advice = "To page somebody manually, select “Declare an incident” or “Add a responder”."
             findings.append(_finding(integration, problem, advice).updated({"affects_paging": False}))
     return tuple(rules)
 
@@ -80,7 +80,7 @@ def _rules(
             problem = (
                 "Its default route pages nobody. It was left out, because it would mute the alerts of every sender."
             )
-            findings.append(_finding(integration, problem, "Check whom the last route pages on the On call page."))
+            findings.append(_finding(integration, problem, "Check who the last route pages on the On call page."))
             continue
         for each in _alternatives(integration, route):
             yield model.Rule(

@@ -45,7 +45,7 @@ def schedule_of(
     own_swaps = [each for each in swaps if each.schedule == schedule.id and each.swap_end > now]
     if any(each.status == "open" for each in own_swaps):
         problem = "Swap requests that nobody has taken were not imported, so the people who asked stay on call."
-        report(problem, "Ask them to request cover again with I am away.")
+        report(problem, "Ask them to select “I am away” on the On call page to request cover again.")
     return model.Schedule(
         id=schedule.id,
         name=schedule.title,

@@ -58,7 +58,7 @@ class _EscalationReader:
                 self._note(
                     f"Opsgenie notifies {rule.recipient.title} even if the alert is acknowledged. "
                     "Here, an acknowledgement stops the escalation.",
-                    "If they must know of every such incident, add them to the first step of the route.",
+                    "If they need to know about every such incident, add them to the first step of the route.",
                 )
             team = self.account.teams.get(rule.recipient.id) if rule.recipient.type == "team" else None
             if team and rule.notify_type == "default":
@@ -74,8 +74,8 @@ class _EscalationReader:
         rules = self.account.routing_rules[team.id]
         notified = rules[-1].notify if rules else shapes.Reference()
         self._note(
-            f"A step hands the alert to the routing rules of the team {team.name}. It now pages those whom the team's "
-            "default rule notifies, or the whole team if that rule notifies nobody.",
+            f"A step hands the alert to the routing rules of the team {team.name}. It now pages the people that "
+            "the team's default rule notifies, or the whole team if that rule notifies nobody.",
             "Check these steps in the route, and update them when that team's route changes.",
         )
         if notified.type == "schedule":

@@ -40,7 +40,7 @@ def _integration(integration: shapes.Integration, account: Account) -> Finding:
     return Finding(
         kind="rule",
         subject=integration.name,
-        problem=f"Alerts from here must identify {f'the team {team.name}' if team else 'their team'}.",
+        problem=f"Alerts from this integration must identify {f'the team {team.name}' if team else 'their team'}.",
         advice="Integrations, with their keys, filters and templates, were not imported. Point each sender at Incident "
         "Commander, and name its key TEAM/SENDER in IC_ALERT_SECRETS, or send a team label.",
     )
