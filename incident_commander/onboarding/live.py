@@ -44,7 +44,7 @@ class LiveConnections:
         self._configured = self.sources = configured
         self._routing = routing
         self.environment = environment
-        self.saved = NOTHING_SAVED
+        self.saved: Saved = NOTHING_SAVED
         self.listeners: list[Callable[[Environment], None]] = []
         self.followers: list[Callable[[Saved], Awaitable[None]]] = []
         self._unusable: dict[Part, str] = {}
