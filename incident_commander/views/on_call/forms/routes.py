@@ -38,7 +38,7 @@ def route_form(draft: Draft, subject: str) -> Form:
         select("repeat", "Repeat the steps", repeat, ({repeat: f"{repeat} times"} | _REPEATS).items()),
         FormField(
             name="page_risks_outside",
-            label="Working hours (optional). Non-urgent risks page only during these hours.",
+            label="Working hours (optional). A predicted outage pages if it is due before the next working day.",
             value="; ".join(route.get("page_risks_outside", ())),
             example=HOURS_EXAMPLE,
             wide=True,
