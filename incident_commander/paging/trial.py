@@ -98,9 +98,15 @@ def _channels(routing: Routing, name: str, now: datetime) -> tuple[list[str], li
         if routing.file and found in routing.file.teams:
             raise UnknownRecipient(f"no member of the team {found!r} has a channel or is currently on call")
         raise UnknownRecipient(f"nobody is currently on call for the schedule {found!r}")
-    return [channel for each in recipients for channel in each.channels], _skipped(recipients)
+    return [channel for each in recipients for channel in _distinct_channels(each)], _skipped(recipients)
+
+
+def _distinct_channels(recipient: Recipient) -> list[str]:
+    """Return one channel for each address, because a second call at the same time would find the line busy."""
+    repeated = {each.channel for each in recipient.addresses if each not in recipient.distinct_addresses}
+    return [each for each in recipient.channels if each not in repeated]
 
 
 def _skipped(recipients: Iterable[Recipient]) -> list[Tested]:
-    addresses = (each for recipient in recipients for each in recipient.addresses if not each.is_connected)
+    addresses = (each for recipient in recipients for each in recipient.distinct_addresses if not each.is_connected)
     return [Tested(channel=each.channel, failure=NOT_CONNECTED[each.address.method]) for each in addresses]

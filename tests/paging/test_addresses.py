@@ -215,6 +215,17 @@ async def test_a_test_page_is_a_text_and_a_call_from_the_connected_number(shop, 
     assert await statuses(shop, "dee") == [("Text +14155550123", "sent"), ("Call +14155550123", "sent")]
 
 
+async def test_a_number_that_is_called_twice_is_listed_and_tested_once(shop, twilio):
+    dee = {"notify": "call:+14155550123", "then": [{"after_minutes": 3, "notify": "call:+1 415 555 0123"}]}
+    await shop.routing.replace(routes_of({"people": {"dee": dee}, "routes": [{"notify": "dee"}]}))
+    with patch.object(Channel, "send", REAL_SEND):
+        await connect(shop.personal, TWILIO, "admin")
+        await shop.notifications.send_test("dee", "admin")
+    assert [each.to for each in twilio.sent] == ["+14155550123"]
+    assert await statuses(shop, "dee") == [("Call +14155550123", "sent")]
+    assert contacts(shop.routing, "dee") == [(0, "dee: call"), (3, "dee: call (2)")]
+
+
 @pytest.mark.parametrize(
     ("changes", "problem"),
     [

@@ -86,6 +86,14 @@ class Recipient:
     def channels(self) -> tuple[str, ...]:
         return tuple(channel for contact in self.contacts for channel in contact.channels)
 
+    @property
+    def distinct_addresses(self) -> tuple[PagedAddress, ...]:
+        """The first use of each address. A person may, for example, be called twice on the same number."""
+        first: dict[ContactAddress, PagedAddress] = {}
+        for each in self.addresses:
+            first.setdefault(each.address, each)
+        return tuple(first.values())
+
 
 @dataclass(frozen=True, slots=True)
 class Account:

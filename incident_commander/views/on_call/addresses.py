@@ -51,7 +51,7 @@ class ProviderRow(Value):
 
 def address_rows(recipient: Recipient, tested: TestedAddresses, *, is_admin: bool) -> list[AddressRow]:
     """Return a person's addresses in the order in which they are paged, with the result of their last test page."""
-    return [_address_row(each, tested, is_admin=is_admin) for each in recipient.addresses]
+    return [_address_row(each, tested, is_admin=is_admin) for each in recipient.distinct_addresses]
 
 
 def provider_rows(

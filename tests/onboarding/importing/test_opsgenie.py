@@ -38,7 +38,7 @@ async def test_contacts_keep_their_delays_and_unusable_ones_are_reported():
         [("push", "", 0), ("sms", "+390212345678", 120), ("call", "+447700900123", 300)],
         [("sms", "+14155550101", 0)],
     ]
-    assert "voice after 9 minutes was left out" in problems(organisation, "person0@example.com")
+    assert "phone notification after 9 minutes was left out" in problems(organisation, "person0@example.com")
     assert "blocked" in problems(organisation, "person2@example.com")
     assert "could not be read" in problems(organisation, "Notification rules")
 

@@ -71,9 +71,9 @@ async def test_what_cannot_be_converted_is_reported():
         "/maintenance_windows": paged("maintenance_windows", [{"id": "M1", "description": "Upgrade"}]),
     }
     organisation = await imported(SOURCE, api)
-    assert [(each.name, each.escalation) for each in organisation.rules] == [("checkout (routing key)", None)]
+    assert [(each.name, each.escalation) for each in organisation.rules] == [("checkout by routing key", None)]
     for subject, said in {
-        "Person 0": "sms after 2 minutes",
+        "Person 0": "SMS notification after 2 minutes",
         "Teams": "could not be read",
         "Turns": "round robin",
         "Upgrade": "not imported",

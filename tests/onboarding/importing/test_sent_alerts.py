@@ -115,7 +115,7 @@ async def test_pagerduty_events_take_the_rules_of_their_routing_key_or_service(c
 
     from_alertmanager = {"firing": "Labels:\n - alertname = Lag\nAnnotations:\nSource: x\n", "num_firing": "1"}
     events = {
-        "own key": (ROUTING_KEY, {"component": "cart"}, "checkout (routing key)"),
+        "own key": (ROUTING_KEY, {"component": "cart"}, "checkout by routing key"),
         "named": ("n" * 32, {"component": "checkout"}, "checkout"),
         "The disk and (inode) table": (ORCHESTRATION_KEY, {}, "Shop: text"),
         "grouped": (

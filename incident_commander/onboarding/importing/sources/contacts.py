@@ -4,10 +4,12 @@ import re
 from collections.abc import Iterable
 from datetime import timedelta
 
+from ....domain.texts.wording import counted
 from ..model import Contact, Finding
 
 _SIGNIFICANT_ZERO = ("39", "225", "229", "241", "242", "378", "379")
 """The country codes, such as Italy's, after which a leading zero is part of the number."""
+_METHOD_NAMES = {"sms": "SMS", "voice": "phone"}
 
 
 def phone_number(country_code: str, national: str) -> str | None:
@@ -25,10 +27,11 @@ def in_order(contacts: Iterable[Contact]) -> tuple[Contact, ...]:
 
 def unusable(person: str, method: str, after: timedelta) -> Finding:
     """Return the finding for a notification step whose contact cannot be used."""
+    delay = counted(after // timedelta(minutes=1), "minute")
     return Finding(
         kind="person",
         subject=person,
-        problem=f"The notification by {method} after {after // timedelta(minutes=1)} minutes was left out, because "
+        problem=f"The {_METHOD_NAMES.get(method, method)} notification after {delay} was left out, because "
         "the contact is blocked, invalid or of a kind that is not supported.",
         advice="Add a working phone number or email address to this person.",
     )

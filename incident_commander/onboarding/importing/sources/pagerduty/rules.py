@@ -25,7 +25,7 @@ def rules_of(account: Account, findings: list[Finding]) -> tuple[Rule, ...]:
     rules: list[Rule] = []
     for service in account.services:
         if scope := _key_scope(each.key_hash for each in service.integrations):
-            rules += reader.to_service(service.id, _rule(f"{service.title} (routing key)", scope))
+            rules += reader.to_service(service.id, _rule(f"{service.title} by routing key", scope))
     for orchestration, router in account.routers:
         rules += reader.of_router(orchestration, router)
     for ruleset, ruleset_rules in account.rulesets:
