@@ -3,8 +3,8 @@
 from fastapi import APIRouter, Request
 from pydantic import BaseModel, ConfigDict, Field
 
+from ..paging.pager_testing import Tested, UnknownRecipient
 from ..paging.service import Notifications
-from ..paging.trial import Tested, UnknownRecipient
 from .body import body_of, read_as
 from .operators import GUARDED, Acting
 from .problems import Problem, Refused

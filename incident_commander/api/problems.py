@@ -24,7 +24,7 @@ from ..actions.trust import BeyondTrust
 from ..domain.ports import UnknownPracticeRun
 from ..ingest import BadAlert, CannotRegroup, Overloaded, SnsUnavailable, TooManyAlerts, Unverified, shown
 from ..ingest.bad_alert import WrongContentType
-from ..paging.trial import TooManyTests
+from ..paging.pager_testing import TooManyTests
 from ..response.approvals import CannotRunNow, NotAwaiting, NotPermitted
 from ..response.manual import NotPossible
 from ..response.memory import NotRemembered

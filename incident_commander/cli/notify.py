@@ -17,10 +17,10 @@ from ..operating.saved_settings import existing_database, saved_settings
 from ..paging.decisions.due_pages import DuePage
 from ..paging.decisions.explaining import Period, explain
 from ..paging.decisions.history import Condition
+from ..paging.pager_testing import Tested, UnknownRecipient, send_test
 from ..paging.routes.routing import Routing
 from ..paging.routes.unconnected import unconnected_warning
 from ..paging.tested_addresses import record_tests
-from ..paging.trial import Tested, UnknownRecipient, send_test
 from .checks.notifications import stored_state
 from .importing import import_organisation, undo
 from .installed import person

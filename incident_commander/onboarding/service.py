@@ -13,8 +13,8 @@ from ..domain.plan import ActionName
 from ..domain.settings import Settings
 from ..domain.texts.messages import as_sentence
 from ..ingest import Intake
+from ..paging.pager_testing import Tested
 from ..paging.service import Notifications
-from ..paging.trial import Tested
 from ..response.manual import ManualControl
 from ..telemetry.prometheus import PrometheusSource
 from ..telemetry.source import SourceState

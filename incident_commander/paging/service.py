@@ -18,12 +18,12 @@ from .delivery.publishing import of_installation, publish
 from .health import delivery_problem, notification_rows, oldest_page_at, trial_mode_rows
 from .links import Links
 from .on_call.roster import REFRESH_SECONDS
+from .pager_testing import SUBJECT, Tested, send_test
 from .replies.sent_pages import SentPages
 from .routes.reloading import Reloader, difference_from_leader
 from .routes.routing import RouteCriteria, Routing, first_channels
 from .routes.routing_file import Route
 from .tested_addresses import record_tests
-from .trial import SUBJECT, Tested, send_test
 
 RESTART_SECONDS = 5.0
 SCHEDULES_WAIT_SECONDS = 2.0

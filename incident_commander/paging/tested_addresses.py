@@ -8,9 +8,9 @@ from typing import Literal, Self
 from ..domain.base import JsonObject, UtcDatetime, Value
 from ..store import Database, Unit
 from .channels.addresses import ContactAddress
+from .pager_testing import Tested
 from .routes.routing import Routing
 from .template_failures import note_result
-from .trial import Tested
 
 _NAME = "address tests"
 _DIGEST_CHARACTERS = 16

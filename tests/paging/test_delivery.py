@@ -10,7 +10,7 @@ from apprise.plugins.pushover import NotifyPushover
 from incident_commander.paging.channels import Channel, channel
 from incident_commander.paging.delivery.batch import message_of
 from incident_commander.paging.delivery.publishing import of_installation
-from incident_commander.paging.trial import TooManyTests
+from incident_commander.paging.pager_testing import TooManyTests
 from incident_commander.store import Outbox
 
 from ..telemetry.json_server import Reply, json_server

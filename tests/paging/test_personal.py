@@ -12,11 +12,11 @@ from incident_commander.domain.event import INSTALLATION
 from incident_commander.domain.settings import Settings
 from incident_commander.paging.channels import BadChannel, Message
 from incident_commander.paging.channels.web_push import Subscription
+from incident_commander.paging.pager_testing import TooManyTests
 from incident_commander.paging.personal.service import LastChannel, PersonalChannels
 from incident_commander.paging.personal.templates import Template
 from incident_commander.paging.routes.routing import Routing
 from incident_commander.paging.routes.routing_file import load_routing
-from incident_commander.paging.trial import TooManyTests
 
 from .push_service import PushService, push_service
 from .team import team

@@ -5,8 +5,8 @@ from itertools import count
 
 from ..channels import BadChannel, Message
 from ..channels.addresses import Method, normalised_recipient
+from ..pager_testing import SUBJECT
 from ..routes.unconnected import NOT_CONNECTED
-from ..trial import SUBJECT
 from .credentials import credentials_problem
 from .providers import METHODS, MailServer, Provider, TwilioSender
 from .service import PersonalChannels

@@ -19,13 +19,13 @@ from ...store.accounts import Account as StoredAccount
 from ..channels import BadChannel, Channel, Message
 from ..channels.addresses import ContactAddress
 from ..channels.web_push import PushChannel, PushKey, PushSender, Subscription
+from ..pager_testing import SUBJECT, count_test
 from ..routes.directory import Account
 from ..routes.routing import Routing
 from ..routes.unconnected import some_people
 from ..service import Notifications
 from ..template_failures import forget_failures, note_result
 from ..tested_addresses import LastTest, record_test
-from ..trial import SUBJECT, count_test
 from .stored import Address, Device, Entry, ExpiredDevice, Stored
 from .templates import Template, senders_of
 
