@@ -13,6 +13,7 @@ from incident_commander.moved_modules import RENAMED
 VERSION_1 = Path(__file__).with_name("modules_1.txt").read_text().split()
 
 
+@pytest.mark.usefixtures("processes")  # importing croniter runs the program `file`
 def test_every_module_of_version_1_can_be_imported() -> None:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)
