@@ -75,13 +75,17 @@ class Acknowledgements(Alerts):
         self.note_answer(incident, self.first_person(key))
         if not others:
             self.note_acknowledgement(key)
+        self._note_acknowledgement_of(own, key)
+
+    def _note_acknowledgement_of(self, own, key):
+        """Note that one team's alerts in an alert's incident were acknowledged."""
         for name in self.alerts_with(key):
             self.firing[name].seen |= name in own
             self.firing[name].acknowledged |= self.is_covered(name, own)
 
     @contextmanager
-    def handover(self, key):
-        """Hand an alert's incident over to Zoe, who acknowledges it when the block ends."""
+    def handover(self, key, *, all_teams=True):
+        """Hand an alert's incident over to Zoe. When the block ends, she acknowledges for all teams or for her own."""
         incident, before = self.firing[key].incident, len(self.team.attempts)
         self.run(self.team.hand_over(key, "zoe", "manager"))
         assert sum(each.to == "zoe push" and incident in each.incidents for each in self.team.attempts[before:]) == 1
@@ -90,19 +94,38 @@ class Acknowledgements(Alerts):
         self.asked_by_hand.add(incident)
         self.note_interruption(key)
         yield
-        self.note_acknowledgement(key)
+        others = set() if all_teams else self._left_to_other_teams(key)
+        self.run(self.team.acknowledge(key, "zoe") if all_teams else self.team.acknowledge_for_team(key, "zoe"))
+        if others:
+            self._note_acknowledgement_of([name for name in self.heard(key) if self.route(name) not in others], key)
+            del self.handovers[incident]
+        else:
+            self.note_acknowledgement(key)
+
+    def _left_to_other_teams(self, key):
+        """Return the routes that Zoe's acknowledgement does not stop, because they have not paged her.
+
+        Their alerts were muted or silenced at the time of the handover. If no route has paged her, she stops them all.
+        """
+        incident = self.firing[key].incident
+        paging = [name for name in self.heard(key) if self.firing[name].severity != "low"]
+        own = {self.route(name) for name in paging if name in self.handovers[incident] or self._has_paged_zoe(name)}
+        return {self.route(name) for name in paging} - own if own else set()
+
+    def _has_paged_zoe(self, key):
+        escalation = self.escalation(self.firing[key].incident, self.route(key))
+        return escalation is not None and escalation.is_handover
 
     @precondition(lambda self: self.firing)
     @rule(data=st.data(), restarts=st.booleans(), waits=st.integers(0, 2))
     def hand_over_to_somebody_who_answers_late(self, data, restarts, waits):
         if (key := self.some_open(data)) is None:
             return
-        with self.handover(key):
+        with self.handover(key, all_teams=False):
             if restarts:
                 self.restart()
             for _ in range(waits):
                 self.time_passes(LONGEST_WAIT.seconds)
-            self.run(self.team.acknowledge_for_team(key, "zoe"))
 
     @precondition(lambda self: self.firing and not self.in_trial())
     @rule(data=st.data(), key=keys)
@@ -118,7 +141,6 @@ class Acknowledgements(Alerts):
             if key in self.needing_attention():
                 escalation = self.escalation(self.firing[key].incident, self.route(key))
                 assert not escalation.is_handover, f"the handover has taken over {key}"
-            self.run(self.team.acknowledge(first, "zoe"))
 
     @precondition(lambda self: self.needing_attention())
     @rule(data=st.data(), move=st.sampled_from(["severity", "snooze", "close", "merge", "all teams", "take for"]))

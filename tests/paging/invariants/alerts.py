@@ -49,8 +49,20 @@ class Alerts(Model):
             return
         self.run(self.team.resolve(key))
         incident = self.firing.pop(key).incident
+        self._follow_left_over_alerts(incident)
         if not self.alerts_in(incident):
             self.note_end(incident)
+
+    def _follow_left_over_alerts(self, incident):
+        """Note the new incident of older, milder alerts that still fire after the outage that they were merged with."""
+        left = self.alerts_in(incident)
+        moved = [key for key in left if self.incident(key).id != incident]
+        assert moved in ([], left), f"only {moved} of {left} have left their incident"
+        for key in moved:
+            before = self.firing[key]
+            assert before.severity != "critical", f"{key} is not milder than the outage"
+            self.note_arrival(key, before.severity)
+            self.firing[key].closed_until = before.closed_until
 
     @precondition(lambda self: len(self.firing) > 1)
     @rule(data=st.data())

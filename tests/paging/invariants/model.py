@@ -5,11 +5,16 @@ from collections import Counter
 from contextlib import AsyncExitStack
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from itertools import count
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from types import SimpleNamespace
+from unittest.mock import patch
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine
+
+from incident_commander.ingest import placement
 
 from ..team import team
 from .organisation import DECLARED, RANK, ROUTES, SERVICES, SILENCES, chains
@@ -60,6 +65,12 @@ class Absence:
     is_covered: bool
 
 
+def _numbered_incidents():
+    """Replace the random IDs of incidents. They break ties, and Hypothesis needs the same steps to have one result."""
+    numbers = count(1)
+    return patch.object(placement, "secrets", SimpleNamespace(token_hex=lambda size: f"{next(numbers):0{2 * size}x}"))
+
+
 class Model(RuleBasedStateMachine):
     """The state that all rules share.
 
@@ -77,6 +88,7 @@ class Model(RuleBasedStateMachine):
         super().__init__()
         self.reached = reached
         self.runner, self.stack = asyncio.Runner(), AsyncExitStack()
+        self.stack.enter_context(_numbered_incidents())
         folder = Path(self.stack.enter_context(TemporaryDirectory()))
         self.team = self.runner.run(self.stack.enter_async_context(team(folder, ROUTES, people="", kind=WatchedTeam)))
         self.runner.run(self.team.load())

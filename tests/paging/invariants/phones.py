@@ -63,7 +63,6 @@ class Phones(TrialMode):
             if waits:
                 self.time_passes(LONGEST_WAIT.seconds)
             self.answer(phone_page, answer)
-            self.run(self.team.acknowledge(key, "zoe"))
 
     def _some_current_page(self, data):
         """Draw a text or a call that waits for an answer, and return it with one of its alerts."""
@@ -243,7 +242,7 @@ class Phones(TrialMode):
         now = self.team.now
         return [
             each
-            for each in reversed(self.team.phone_pages)
+            for each in sorted(self.team.phone_pages, key=lambda each: each.position, reverse=True)
             if len({page.escalation.incident for page in each.pages}) == 1 and now - each.at < VALID_FOR
             if sum(now - at <= timedelta(hours=1) for at in self._wrong_codes[each.sent.to])
             < MAX_WRONG_CODES_IN_AN_HOUR

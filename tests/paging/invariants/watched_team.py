@@ -77,6 +77,12 @@ class PhonePage:
     pages: list
     answers: set = field(default_factory=set)
 
+    @property
+    def position(self):
+        """A sort key that does not depend on which of several concurrent messages was sent first."""
+        page = self.pages[-1]
+        return self.at, page.queued_at, page.step, page.contact, page.escalation.incident, page.escalation.started_at
+
 
 class WatchedTeam(AwayTeam):
     """A team that pages plain phone numbers through Twilio, without a network.
