@@ -10,7 +10,7 @@ from hypothesis.stateful import precondition, rule
 from incident_commander.api.problems import Refused
 
 from ...mock_twilio import reply, signed
-from .organisation import LONGEST_WAIT, RANK
+from .organisation import LONGEST_WAIT, RANK, SERVICES
 from .trial_mode import TrialMode
 
 VALID_FOR = timedelta(hours=24)
@@ -50,10 +50,19 @@ class Phones(TrialMode):
     def answer_after_changes(self, data, key, changes, answer):
         for change in changes[:CHANGES_IN_A_ROW]:
             self.fire(key, "high")
-            if self._current_of_routes():
-                phone_page, paged = self._some_current_page(data)
-                self._change(paged, change)
-                self.answer(phone_page, answer)
+            self._answer_after(data, change, answer)
+
+    @precondition(lambda self: self._current_of_routes())
+    @rule(data=st.data(), answer=answers)
+    def answer_pages_of_escalations_that_have_started_again(self, data, answer):
+        for change in ("silenced for a while", "worse", "recurred"):
+            self._answer_after(data, change, answer)
+
+    def _answer_after(self, data, change, answer):
+        if self._current_of_routes():
+            phone_page, paged = self._some_current_page(data)
+            self._change(paged, change)
+            self.answer(phone_page, answer)
 
     @precondition(lambda self: self._current_of_routes())
     @rule(data=st.data(), answer=answers, waits=st.booleans())
@@ -81,6 +90,9 @@ class Phones(TrialMode):
             case "withdrawn":
                 self.acknowledge(key)
                 self.release(key)
+            case "silenced for a while":
+                self.silence(SERVICES[key], minutes=2)
+                self.time_passes(120)
             case "closed":
                 self.close(key)
             case "another alert":
