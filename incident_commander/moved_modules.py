@@ -291,7 +291,11 @@ RENAMED = {
     "ingest.placement": {"Outcome": "AlertOutcome"},
     "paging.channels.apprise_notifier": {"BadChannel": "paging.channels.channel.BadChannel"},
     "paging.decisions.attention": {"Routed": "RouteAlerts"},
-    "paging.decisions.due_pages": {"Due": "DuePage", "Paging": "PagingPlan"},
+    "paging.decisions.due_pages": {
+        "Due": "paging.decisions.paging_plan.DuePage",
+        "DuePage": "paging.decisions.paging_plan.DuePage",
+        "Paging": "PagingPlan",
+    },
     "paging.decisions.escalation": {"Owed": "ChannelToPage", "Walk": "ChainProgress"},
     "paging.decisions.updates": {"Decision": "UpdateDecision"},
     "paging.schedules.shifts": {"Reading": "CalendarShifts"},

@@ -13,8 +13,8 @@ from ..access.origins import Origins
 from ..access.rights import Rights
 from ..domain.base import IncidentId
 from ..domain.incident import Incident
-from ..paging.decisions.due_pages import PagingPlan
 from ..paging.decisions.histories import standing
+from ..paging.decisions.paging_plan import PagingPlan
 from ..paging.decisions.teams import Responder, Share, foreign_alerts, share_in
 from ..paging.decisions.upcoming import upcoming_page
 from ..paging.incident_text import page_of

@@ -14,9 +14,9 @@ from ..domain.settings import Settings, read_settings
 from ..domain.texts import wording as text
 from ..ingest import parse_alertmanager
 from ..operating.saved_settings import existing_database, saved_settings
-from ..paging.decisions.due_pages import DuePage
 from ..paging.decisions.explaining import Period, explain
 from ..paging.decisions.history import Condition
+from ..paging.decisions.paging_plan import DuePage
 from ..paging.pager_testing import Tested, UnknownRecipient, send_test
 from ..paging.routes.routing import Routing
 from ..paging.routes.unconnected import unconnected_warning

@@ -26,8 +26,8 @@ from ..incident_text import (
     why_paged,
 )
 from ..routes.routing import Recipient, Routing, first_channels
-from .due_pages import DuePage, PagingPlan
 from .history import Condition, History
+from .paging_plan import DuePage, PagingPlan
 from .responsibility import Assignment
 from .updates import ASKS, ENDED, Change, UpdateDecision, ends_quietly, is_urgent
 

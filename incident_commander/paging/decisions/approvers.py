@@ -7,8 +7,8 @@ from ...domain.approval_options import shown_options
 from ...domain.record import IncidentRecord
 from ..routes.directory import Recipient
 from ..routes.routing import Routing
-from .due_pages import PagingPlan
 from .fallback import on_call
+from .paging_plan import PagingPlan
 
 
 def approvers_to_ask(

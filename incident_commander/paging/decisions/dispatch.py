@@ -21,8 +21,9 @@ from ..trial_mode.rehearsal import Rehearsal
 from .acknowledging import acknowledgement
 from .addressing import Envelope, envelopes, model_envelopes, recent_record, with_approvers, with_model_text, written
 from .approvers import approvers_to_ask
-from .due_pages import PagingPlan, page
+from .due_pages import page
 from .history import History
+from .paging_plan import PagingPlan
 from .responsibility import Assignment
 from .updates import ENDED, UpdateDecision, current_state, decide
 

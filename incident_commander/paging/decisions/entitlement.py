@@ -12,9 +12,10 @@ from ...domain.base import Fingerprint, IncidentId
 from ...domain.texts.messages import some_of
 from ...store import Database
 from ..routes.routing import NOBODY, Routing
-from .due_pages import PagingPlan, page
+from .due_pages import page
 from .histories import paging_inputs
 from .history import Condition, History
+from .paging_plan import PagingPlan
 from .teams import Responder, Share, foreign_alerts, own_chains
 
 _MOST_NAMED = 3

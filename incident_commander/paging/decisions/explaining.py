@@ -16,8 +16,9 @@ from ..delivery.attempts import with_result
 from ..routes.routing import Routing
 from ..routes.routing_file import Route
 from ..silenced import covers
-from .due_pages import DuePage, PagingPlan, page
+from .due_pages import page
 from .history import Condition, History
+from .paging_plan import DuePage, PagingPlan
 
 HORIZON = timedelta(days=8)
 """How far ahead a muted or silenced alert is simulated. It covers a whole week of the routes' hours."""

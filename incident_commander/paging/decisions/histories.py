@@ -18,8 +18,9 @@ from ..routes.routing_file import RoutingFile
 from ..silenced import silence_matchers
 from ..silences import active_silences, silences
 from .conditions import Conditions
-from .due_pages import PagingPlan, page
+from .due_pages import page
 from .history import KINDS, History, silences_in
+from .paging_plan import PagingPlan
 
 EVENTS_AT_ONCE = 1000
 """The number of events to read before yielding to other tasks on the event loop."""

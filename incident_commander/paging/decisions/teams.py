@@ -7,10 +7,10 @@ from ...domain.base import IncidentId
 from ...store import Database
 from ..routes.routing import Routing
 from .attention import RouteAlerts, wakes_somebody
-from .due_pages import PagingPlan
 from .fallback import FALLBACK
 from .histories import standing
 from .history import Condition, Episode
+from .paging_plan import PagingPlan
 from .responsibility import Scope
 
 _Part = set[tuple[str, Episode]]

@@ -9,9 +9,10 @@ from ...domain.incident import Incident
 from ...domain.manual import Silence
 from ...domain.notification import IncidentEscalations, NotifiedState
 from ...domain.responders import ResponderRequest
-from ..decisions.due_pages import PagingPlan, page
+from ..decisions.due_pages import page
 from ..decisions.fallback import FALLBACK
 from ..decisions.history import Episode, History
+from ..decisions.paging_plan import PagingPlan
 from ..decisions.responsibility import Acknowledgement
 from ..decisions.teams import Responder, Share, share_in
 from ..routes.routing import Routing

@@ -15,9 +15,10 @@ from ...domain.manual import Silence
 from ...domain.notification import IncidentEscalations, NotifiedState
 from ...domain.trial_mode import TrialMode, WithheldPage
 from ...store import Unit
-from ..decisions.due_pages import DuePage, PagingPlan, page
+from ..decisions.due_pages import page
 from ..decisions.fallback import FALLBACK
 from ..decisions.history import History
+from ..decisions.paging_plan import DuePage, PagingPlan
 from ..routes.routing import Routing
 
 MAX_RECORDED_ROUNDS = 3
