@@ -25,12 +25,12 @@ from ..response.assignment import take
 from ..response.manual import NotPossible
 from ..response.people.permission import Permission
 from ..store import UnknownIncident
-from ..store.trial_mode import active_trial_mode
 from ..views.card.approval import KILL_SWITCH_IS_ON, approval_refusal
 from ..views.card.choices import Choice, incident_link, offer_for
 from ..views.card.content import summary_of
-from ..views.card.html import approval_page, card_page, card_policy, refusal_page, with_trial_mode
+from ..views.card.html import approval_page, card_page, refusal_page
 from ..views.operator import ApprovalRow, approval_rows
+from .cards import card_response
 from .incidents import IncidentKey
 from .services import ApiServices
 
@@ -82,11 +82,6 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
         with suppress(NotPossible):  # it has ended, which the card says
             await take(database, incident_id, person, person, reason, seen=seen, share=share)
 
-    async def respond(page: str, status: int = 200) -> HTMLResponse:
-        async with database.read(urgent=True) as unit:
-            page = with_trial_mode(page, await active_trial_mode(unit, database.now()))
-        return HTMLResponse(page, status, {"Content-Security-Policy": card_policy()})
-
     async def answer(
         request: Request,
         incident_id: IncidentId,
@@ -102,14 +97,13 @@ def acknowledge_router(services: ApiServices, notifications: Notifications, perm
             person = notifications.links.person(incident_id, token, people, database.now())
             if confirms:
                 await acknowledge(incident_id, person, seen, all_teams)
-            return await respond(await card(request, incident_id, person, confirmed=confirms, review=review))
+            page, status = await card(request, incident_id, person, confirmed=confirms, review=review), 200
         except BadLink as error:
             onward = Choice("Open incident", page_of(notifications.page, incident_id))
-            return await respond(refusal_page("This link cannot be used", str(error), onward), 403)
+            page, status = refusal_page("This link cannot be used", str(error), onward), 403
         except UnknownIncident:
-            return await respond(
-                refusal_page("This incident no longer exists", "There is nothing to acknowledge."), 404
-            )
+            page, status = refusal_page("This incident no longer exists", "There is nothing to acknowledge."), 404
+        return await card_response(database, page, status)
 
     @router.get(ROUTE, summary="Show the incident of an acknowledgement link; changes nothing")
     async def show(

@@ -10,9 +10,10 @@ from ...paging.on_call.absences.requests import Actor, AlreadyCovered, CoverAske
 from ...paging.on_call.changes import Unconfirmed
 from ...paging.on_call.overrides import BadOverride
 from ...views.card.cover import confirmation_page, cover_page, key_of
-from ...views.card.html import card_policy, refusal_page
+from ...views.card.html import refusal_page
 from ...views.on_call.absences import absence_overview
 from ...views.operations import Operations
+from ..cards import card_response
 from .absences import AbsenceId
 
 ROUTE = f"{COVER_PATH}/{{absence_id}}/{{token}}"
@@ -50,13 +51,14 @@ async def _answer(
         colleague = notifications.links.colleague(absence_id, token, people, operations.database.now())
         refusal, status = await _accept(operations, absence_id, colleague, asked, confirm) if asked else ("", 200)
         absence = await operations.absences.read(lambda each: absence_overview(each, each.find(absence_id), Actor("")))
-        return _response(cover_page(absence, colleague, refusal), status)
+        page = cover_page(absence, colleague, refusal)
     except BadLink as error:
-        return _response(refusal_page("This link cannot be used", str(error)), 403)
+        page, status = refusal_page("This link cannot be used", str(error)), 403
     except UnknownAbsence:
-        return _response(refusal_page("No cover is needed", "This absence was cancelled, or has ended."), 404)
+        page, status = refusal_page("No cover is needed", "This absence was cancelled, or has ended."), 404
     except Unconfirmed as error:
-        return _response(confirmation_page(error.reasons, (asked and asked.schedule) or ""), 200)
+        page, status = confirmation_page(error.reasons, (asked and asked.schedule) or ""), 200
+    return await card_response(operations.database, page, status)
 
 
 async def _accept(
@@ -76,7 +78,3 @@ async def _accept(
     except BadOverride as error:
         return f"Nothing has changed, because {error.problem}.", 422
     return "", 200
-
-
-def _response(page: str, status: int) -> HTMLResponse:
-    return HTMLResponse(page, status, {"Content-Security-Policy": card_policy()})

@@ -1,0 +1,14 @@
+"""Serves the small pages that open from a link in a notification."""
+
+from fastapi.responses import HTMLResponse
+
+from ..store import Database
+from ..store.trial_mode import active_trial_mode
+from ..views.card.html import card_policy, with_trial_mode
+
+
+async def card_response(database: Database, page: str, status: int = 200) -> HTMLResponse:
+    """Return a page with its content security policy. In trial mode, it also says that paging is off."""
+    async with database.read(urgent=True) as unit:
+        trial = await active_trial_mode(unit, database.now())
+    return HTMLResponse(with_trial_mode(page, trial), status, {"Content-Security-Policy": card_policy()})

@@ -1,0 +1,124 @@
+"""Defines the result of deciding who should have been paged about an incident."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from ...domain.notification import Escalation, EscalationStep, IncidentEscalations, QueuedPage
+from .attention import RouteAlerts
+from .escalation import ChannelToPage
+from .history import Condition, Episode
+from .responders import AskedResponders
+from .updates import Change
+
+
+@dataclass(frozen=True, slots=True)
+class DuePage:
+    """A page that is due and has not been queued yet.
+
+    Attributes:
+        condition: The most severe alert of its route.
+        round: The number of times that the escalation chain has already been completed.
+        step_in_round: The index of the page's step in the chain.
+    """
+
+    page: EscalationStep
+    channel: str
+    change: Change
+    condition: Condition
+    round: int
+    step_in_round: int
+
+
+@dataclass(slots=True)
+class PagingPlan:
+    """The paging state that an incident should have at a given time.
+
+    Attributes:
+        paged: The state that the escalations will have after the pages in `due` have been queued.
+        holder: The person whose acknowledgement applies, or empty if there is none.
+        routes: The routes that have active alerts, by key.
+        all_routes: Those routes, and the routes whose alerts are silenced or snoozed, or have ended recently.
+        muted: The alerts that a route mutes at all hours.
+        active: The firing alerts that are neither silenced nor snoozed, most severe first.
+        is_quiet: Whether all the incident's alerts are silenced or snoozed. In that case, updates are suppressed too.
+        audience: The channels that get updates about the incident.
+        ends_snooze: Whether an alert that the snooze does not cover is paging someone.
+        reopens: Whether the incident was closed while its alerts fired, and their silence has ended.
+        is_unanswered: Whether someone is or will be notified of an alert that no acknowledgement covers.
+        unanswered_channels: The channels that have been paged for such alerts.
+        uses_fallback: Whether the fallback is being paged, because a route has reached nobody.
+        starts_fallback: Whether that begins now.
+        responders: The requests for responders, by the key of their escalation.
+        unanswered_requests: The IDs of the requests whose last round of pages has just ended.
+        in_trial_mode: Whether real alerts are held back as if they were silenced.
+        look_again_at: The next time at which this incident's paging state may change. It does not take routes' hours,
+            shifts or silences into account, because these change for all incidents at once.
+    """
+
+    paged: IncidentEscalations
+    holder: str
+    due: list[DuePage] = field(default_factory=list)
+    routes: dict[str, RouteAlerts] = field(default_factory=dict)
+    all_routes: dict[str, RouteAlerts] = field(default_factory=dict)
+    muted: set[Episode] = field(default_factory=set)
+    active: list[Episode] = field(default_factory=list)
+    is_quiet: bool = False
+    audience: list[str] = field(default_factory=list)
+    ends_snooze: bool = False
+    reopens: bool = False
+    is_unanswered: bool = False
+    unanswered_channels: set[str] = field(default_factory=set)
+    uses_fallback: bool = False
+    starts_fallback: bool = False
+    responders: dict[str, AskedResponders] = field(default_factory=dict)
+    unanswered_requests: list[str] = field(default_factory=list)
+    in_trial_mode: bool = False
+    look_again_at: datetime | None = None
+
+    @property
+    def waiting_responder_channels(self) -> set[str]:
+        """The channels of the responders who have not answered yet."""
+        return {name for each in self.responders.values() for name in each.waiting_channels}
+
+    @property
+    def may_ask_approvers(self) -> bool:
+        """Whether approvers may be paged. In trial mode, they are paged only for an alert that a person raised."""
+        return not self.in_trial_mode or any(each.condition.is_requested for each in self.active)
+
+    def wait_until(self, deadline: datetime | None) -> None:
+        """Record a time at which the paging state may change."""
+        if deadline is not None:
+            self.look_again_at = min(deadline, self.look_again_at or deadline)
+
+    def queue(
+        self,
+        key: str,
+        escalation: Escalation,
+        owed: Sequence[ChannelToPage],
+        condition: Condition,
+        steps: int,
+        change: Change,
+    ) -> Escalation:
+        """Add the pages that are due but not yet queued, and return the escalation that includes them.
+
+        Args:
+            key: The key of the escalation.
+            steps: The number of steps in one round of its chain.
+        """
+        queued = {(each.step, each.channel) for each in escalation.pages}
+        new = [each for each in owed if (each.step, each.channel) not in queued]
+        # Whoever has gone off call is forgotten, so that they are paged again if they come back.
+        wanted, walked = {(each.step, each.channel) for each in owed}, {each.step for each in owed}
+        kept = [each for each in escalation.pages if each.step not in walked or (each.step, each.channel) in wanted]
+        for each in new:
+            of = EscalationStep(route=key, started_at=escalation.started_at, step=each.step)
+            why = "untaken" if (each.step or each.contact) and change not in ("unreachable", "responder") else change
+            self.due.append(DuePage(of, each.channel, why, condition, *divmod(each.step, steps)))
+        pages = (*kept, *(QueuedPage(step=each.step, channel=each.channel) for each in new))
+        current = max((each.step for each in pages), default=0) // steps
+        pages = tuple(each for each in pages if each.step // steps == current)
+        paging = {each.channel for each in pages}
+        return escalation.updated(
+            {"pages": pages, "earlier_channels": tuple(n for n in escalation.channels if n not in paging)}
+        )

@@ -1,0 +1,243 @@
+"""Decides when the escalation of one route starts, continues and ends, and which of its pages are due."""
+
+from collections.abc import Collection, Mapping, Sequence
+from datetime import datetime, timedelta
+
+from ...domain.alert import URGENT, is_worse
+from ...domain.incident import Incident
+from ...domain.notification import Escalation, IncidentEscalations, NotifiedState, QueuedPage
+from ..routes.routing import Chain, Routing, first_channels
+from .attention import RouteAlerts, rank
+from .escalation import ChainProgress, ChannelToPage, walk
+from .fallback import FALLBACK, fallback_chain, unreachable_at
+from .history import Episode, History
+from .paging_plan import PagingPlan
+from .updates import ASKS, ENDED, SETTLES, Change, due_at, phase_in
+
+ALERTS_REMEMBERED = 20
+"""The number of alerts that an escalation remembers.
+
+If one of these alerts clears and fires again, the escalation continues instead of starting over.
+"""
+
+
+def page_route(
+    found: PagingPlan,
+    incident: Incident,
+    history: History,
+    known: NotifiedState | None,
+    routing: Routing,
+    routed: RouteAlerts,
+    escalations: Mapping[str, Escalation],
+    now: datetime,
+) -> dict[str, Escalation]:
+    """Add a route's due pages to `found`. Return its escalation and that of its fallback, if they run, by their keys.
+
+    Args:
+        escalations: The escalations that were running before, by their keys.
+    """
+    key, chain = routed.route.key, _chain_of(routed, routing, now)
+    found.wait_until(chain.waits_until)
+    if routed.unseen and routed.lead.condition.severity != "low":
+        found.is_unanswered |= bool(routed.route.notify or routed.route.then or routing.always)
+    running, fallback = escalations.get(key), escalations.get(FALLBACK + key)
+    if known is not None and known.paged is None and known.phase not in ENDED:
+        running = _inherited(known, chain, routing.always, history, now)
+    escalation = _escalate(found, incident, history, routed, chain, routing.always, running, now)
+    if escalation is not None or _later_start(incident, history, routed, chain, now) is None:
+        fallback = _fall_back(found, history, routed, routing, chain, escalation, fallback, now)
+    started = {key: escalation, FALLBACK + key: fallback}
+    return {name: each for name, each in started.items() if each is not None}
+
+
+def followed_escalations(
+    before: IncidentEscalations, routes: Mapping[str, RouteAlerts], quiet: Collection[str], now: datetime
+) -> dict[str, Escalation]:
+    """Return the escalations that have not ended. Those of the routes in `quiet` have."""
+    followed = {
+        key: _followed(each, routes.get(key.removeprefix(FALLBACK)), now)
+        for key, each in before.escalations.items()
+        if key.removeprefix(FALLBACK) not in quiet
+    }
+    return {key: each for key, each in followed.items() if each is not None}
+
+
+def _followed(escalation: Escalation, routed: RouteAlerts | None, now: datetime) -> Escalation | None:
+    """Update an escalation for the alerts that are still firing, or return None if it has ended.
+
+    An escalation continues for a while after its alerts clear, so that a flapping alert does not restart the chain.
+    """
+    if escalation.milder_since is not None and abs(now - escalation.milder_since) >= SETTLES:
+        if escalation.remaining is None:
+            return None
+        escalation = escalation.updated({"severity": escalation.remaining, "milder_since": None, "remaining": None})
+    severity = min(routed.active, key=rank).condition.severity if routed else None
+    if routed and severity and not is_worse(escalation.severity, severity):
+        is_same = any(_identity(each) in escalation.alerts for each in routed.active)
+        # `_escalate` starts again for another alert, of which the first step has not heard.
+        return escalation.updated({"milder_since": None, "remaining": None}) if is_same else escalation
+    return escalation.updated({"milder_since": escalation.milder_since or now, "remaining": severity})
+
+
+def _chain_of(routed: RouteAlerts, routing: Routing, now: datetime) -> Chain:
+    chain = routing.chain(routed.route, now, "medium" if routed.may_wait else "critical")
+    return routing.handed_over(chain, routed.handover.to, routed.handover.by) if routed.handover else chain
+
+
+def _escalate(
+    found: PagingPlan,
+    incident: Incident,
+    history: History,
+    routed: RouteAlerts,
+    chain: Chain,
+    always: Sequence[str],
+    running: Escalation | None,
+    now: datetime,
+) -> Escalation | None:
+    """Add a route's due pages to `found`. Return the route's escalation, or None if it has not started."""
+    severity = routed.lead.condition.severity
+    if severity == "low":
+        return running
+    attended = _attended_until(history, routed)
+    change = _reason_to_start(routed, running, attended)
+    if running is not None and change is None:
+        escalation = running
+    elif not routed.unseen and min(each.began for each in routed.active) <= found.paged.sequence:
+        # Somebody has these alerts, and only their route has changed.
+        found.audience += first_channels(chain.steps[0])
+        return None
+    elif (starts_at := _later_start(incident, history, routed, chain, now)) is not None:
+        found.wait_until(starts_at)
+        return running
+    else:
+        escalation = Escalation(
+            started_at=now,
+            sequence=max(history.sequence, attended + 1),
+            severity=severity,
+            alerts=(*(running.alerts if running else ()), _identity(routed.lead))[-ALERTS_REMEMBERED:],
+            earlier_channels=running.channels if running else (),
+        )
+    owed, next_at = _channels_to_page(incident, history, routed, chain, always, escalation, now)
+    found.wait_until(next_at)
+    escalation = found.queue(
+        routed.route.key, escalation, owed, routed.lead.condition, len(chain.steps), _why(change, routed, chain)
+    )
+    paged = {each.channel for each in escalation.pages}
+    found.audience += first_channels(chain.steps[0])
+    found.audience += (name for step in chain.steps[1:] for name in first_channels(step) if name in paged)
+    return escalation if escalation.pages else None
+
+
+def _why(change: Change | None, routed: RouteAlerts, chain: Chain) -> Change:
+    """Return the reason that a route's pages give. People who stand in for an unreachable team are told so."""
+    has_stand_ins = chain.is_unstaffed and any(each.is_person for each in chain.steps[0])
+    return "unreachable" if has_stand_ins and routed.unseen else change or "new"
+
+
+def _attended_until(history: History, routed: RouteAlerts) -> int:
+    """Return the sequence number of the last event at which somebody acknowledged, closed or handed over a route."""
+    handed_over = routed.handover.sequence if routed.handover else 0
+    return max(history.responsibility.attended_until(routed.route.key), handed_over)
+
+
+def _fall_back(
+    found: PagingPlan,
+    history: History,
+    routed: RouteAlerts,
+    routing: Routing,
+    chain: Chain,
+    escalation: Escalation | None,
+    running: Escalation | None,
+    now: datetime,
+) -> Escalation | None:
+    """Add the due pages of a route's fallback to `found`. Return its escalation, or None if it is not needed.
+
+    Once the fallback has started, it goes on until somebody acknowledges, even if the route's own channels recover.
+    """
+    severity, attended = routed.lead.condition.severity, _attended_until(history, routed)
+    if not routed.unseen or severity not in URGENT or (routed.route.mutes and routed.handover is None):
+        return None
+    if running is None or running.sequence <= attended:
+        starts_at = unreachable_at(routing, routed.route, chain, escalation.pages if escalation else (), now)
+        if starts_at is None or starts_at > now:
+            found.wait_until(starts_at)
+            return None
+        sequence = max(history.sequence, attended + 1)
+        running = Escalation(started_at=now, sequence=sequence, severity=severity, alerts=(_identity(routed.lead),))
+        found.starts_fallback = True
+    found.uses_fallback = True
+    fallback = fallback_chain(routing, chain, routed.lead.condition.criteria, now)
+    walked = walk(fallback, running.pages, now, urgent=True)
+    found.wait_until(walked.next_at)
+    key, steps = FALLBACK + routed.route.key, len(fallback.steps)
+    running = found.queue(key, running, walked.owed, routed.lead.condition, steps, "unreachable")
+    found.audience += (name for step in fallback.steps for name in first_channels(step) if name in running.channels)
+    return running
+
+
+def _channels_to_page(
+    incident: Incident,
+    history: History,
+    routed: RouteAlerts,
+    chain: Chain,
+    always: Sequence[str],
+    escalation: Escalation,
+    now: datetime,
+) -> tuple[list[ChannelToPage], datetime | None]:
+    """Return the channels that an escalation should have paged by `now`, and the time of its next step."""
+    if not routed.unseen:
+        first = () if escalation.pages else (*first_channels(chain.steps[0]), *always)
+        return [ChannelToPage(0, 0, name) for name in first], None
+    asks = phase_in(incident, is_acting=history.is_acting) in ASKS or routed.handover is not None
+    asked_at = (history.asked_at or incident.opened_at) if asks else None
+    walked = walk(chain, escalation.pages, now, urgent=routed.lead.condition.severity in URGENT, asked_at=asked_at)
+    is_first_round = all(each.step < len(chain.steps) for each in escalation.pages)
+    return [*walked.owed, *(ChannelToPage(0, 0, name) for name in always if is_first_round)], walked.next_at
+
+
+def _reason_to_start(routed: RouteAlerts, running: Escalation | None, attended: int) -> Change | None:
+    """Return why a route's escalation starts at its first step, or None if the running escalation continues."""
+    severity = routed.lead.condition.severity
+    if routed.handover is not None and (running is None or running.sequence <= routed.handover.sequence):
+        return "handed_over"
+    if running is None:
+        return "new"
+    if not routed.unseen:
+        return None
+    if is_worse(severity, running.severity):
+        return "worse"
+    if running.sequence <= attended:
+        return "back"
+    return "new" if running.milder_since is not None and running.severity == severity else None
+
+
+def _later_start(
+    incident: Incident, history: History, routed: RouteAlerts, chain: Chain, now: datetime
+) -> datetime | None:
+    """Return when a new escalation starts, or None if it starts now."""
+    if routed.handover is not None:
+        return None
+    lead, waiting = routed.lead, ChainProgress(now)
+    began_at = max(lead.began_at, history.returned_at or lead.began_at)
+    due = due_at(began_at, lead.condition.severity, phase_in(incident, is_acting=history.is_acting), history)
+    delay = chain.wait if routed.route.then and not routed.route.notify else timedelta()
+    return None if waiting.has_come(due + delay, delay + SETTLES) else waiting.next_at
+
+
+def _inherited(
+    known: NotifiedState, chain: Chain, always: Sequence[str], history: History, now: datetime
+) -> Escalation | None:
+    """Reconstruct an escalation from an earlier version's state, so that an upgrade does not page anyone twice."""
+    reached = [number for number, step in enumerate(chain.steps) if step][: known.reminders + 1]
+    channels = [(0, name) for name in always]
+    channels += ((number, name) for number in reached for name in first_channels(chain.steps[number]))
+    pages = tuple(
+        QueuedPage(step=step, channel=name, delivered_at=now) for step, name in channels if name in known.channels
+    )
+    return (
+        Escalation(started_at=now, sequence=history.sequence, severity=known.severity, pages=pages) if pages else None
+    )
+
+
+def _identity(episode: Episode) -> tuple[str, str]:
+    return episode.condition.name, episode.condition.service
