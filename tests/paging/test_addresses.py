@@ -15,6 +15,7 @@ from incident_commander.paging.channels.addresses import BadAddress, normalised_
 from incident_commander.paging.personal.connecting import connect, send_provider_test, template_names
 from incident_commander.paging.personal.providers import MailServer, TwilioSender
 from incident_commander.paging.personal.service import LastChannel, PersonalChannels
+from incident_commander.paging.personal.templates import Template
 from incident_commander.paging.routes.documents import routes_of
 from incident_commander.paging.routes.routing import Routing
 from incident_commander.paging.routes.unconnected import unconnected_warning
@@ -96,7 +97,7 @@ def test_an_address_is_normalised(written, normalised):
     assert normalised_entry(written) == normalised
 
 
-@pytest.mark.parametrize("written", ["212 555 0199", "sms:+1", "ana@example.com,ben@example.com", "o'hara@example.com"])
+@pytest.mark.parametrize("written", ["212 555 0199", "sms:+1", "ana@example.com,ben@example.com", "'ana@example.com'"])
 def test_an_invalid_address_is_refused_without_being_quoted(written):
     with pytest.raises(BadAddress) as refused:
         normalised_entry(written)
@@ -191,6 +192,22 @@ async def test_a_test_page_arrives_by_mail_and_confirms_the_address(shop, smtp):
         smtp.credentials[1] = "changed"
         await shop.notifications.send_test("fay", "admin")
         assert await statuses(shop, "fay", is_admin=False) == [("Email", "failed")]
+
+
+async def test_an_address_with_an_apostrophe_gets_its_own_mail(shop, smtp):
+    people = {"sean": {"notify": "sean.o'hara@example.com"}}
+    await shop.routing.replace(routes_of({"people": people, "routes": [{"notify": "sean"}]}))
+    await connect(shop.personal, smtp.form, "admin")
+    with patch.object(Channel, "send", REAL_SEND):
+        await shop.notifications.send_test("sean", "admin")
+    assert smtp.recipients == ["sean.o'hara@example.com"]
+
+
+def test_a_service_that_would_misread_an_apostrophe_refuses_the_address():
+    template = Template("Email", "sendgrid://key:pager@example.com/{email}")
+    template.check()
+    with pytest.raises(BadChannel, match="only through a mail server"):
+        template.channel("o'hara@example.com")
 
 
 async def test_settings_that_fail_their_test_are_not_saved(shop, smtp):

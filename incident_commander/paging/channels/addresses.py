@@ -8,8 +8,7 @@ Method = Literal["email", "sms", "call"]
 
 PHONE_PATTERN = r"\+[1-9][0-9]{6,14}"
 """A phone number in the international format, E.164."""
-EMAIL_PATTERN = r"[A-Za-z0-9_][A-Za-z0-9._+-]{0,63}@([A-Za-z0-9-]{1,63}\.){1,6}[A-Za-z]{2,24}"
-"""An apostrophe is not allowed, because Apprise would send the mail for o'hara@example.com to hara@example.com."""
+EMAIL_PATTERN = r"[A-Za-z0-9_][A-Za-z0-9._+'-]{0,63}@([A-Za-z0-9-]{1,63}\.){1,6}[A-Za-z]{2,24}"
 
 _PREFIXES: dict[str, Method] = {"sms": "sms", "call": "call", "email": "email", "mailto": "email"}
 _PUNCTUATION = re.compile(r"[\s().\-\u2010-\u2015\u200e\u200f\u202a-\u202e]")
@@ -46,8 +45,6 @@ def checked_address(method: Method, address: str) -> str:
 def normalised_recipient(method: Method, address: str) -> str:
     """Return a phone number without punctuation, or an email address with a lower-case domain. Raises BadAddress."""
     if method == "email":
-        if "'" in address:
-            raise BadAddress("an email address with an apostrophe is not supported; enter an alias without one")
         user, _, domain = address.strip().rpartition("@")
         if not re.fullmatch(EMAIL_PATTERN, email := f"{user}@{domain.lower()}"):
             raise BadAddress("the email address is not valid; enter one address, such as ana@example.com")

@@ -12,6 +12,7 @@ from urllib.parse import quote, urlsplit
 import requests
 from apprise import Apprise, AppriseAsset, AppriseResultStatus, NotifyBase, NotifyFormat, NotifyType
 from apprise.common import OverflowMode
+from apprise.plugins.email import NotifyEmail
 from apprise.plugins.pushover import NotifyPushover, PushoverPriority
 
 from ...domain.alert import Severity
@@ -124,6 +125,12 @@ class Channel:
     def acknowledges(self) -> bool:
         """Whether Incident Commander can acknowledge incidents in this channel's pager."""
         return self._schema == "pagerduty"
+
+    def replace_mail_recipient(self, old: str, new: str) -> None:
+        """Replace one of the URL's email addresses. Raises BadChannel unless the channel uses a mail server."""
+        if not isinstance(self._plugin, NotifyEmail):
+            raise BadChannel("this email address can be paged only through a mail server; enter another address")
+        self._plugin.targets = [(name, new if address == old else address) for name, address in self._plugin.targets]
 
     def repeats(self, message: Message) -> bool:
         """Return whether the service repeats a message until an `acknowledging` message with the same key stops it."""

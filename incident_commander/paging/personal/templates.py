@@ -86,6 +86,11 @@ class Template:
         """Create the channel for a recipient. Raises BadChannel if the recipient or the URL is not valid."""
         if not re.fullmatch(_RECIPIENTS[self._placeholder].pattern, recipient):
             raise BadChannel(f"{recipient[:80]!r} is not valid for {self.name}; enter your {self.asks_for}")
+        if "'" in recipient:
+            # Apprise would read o'hara@example.com in a URL as the name "o" and the address hara@example.com.
+            channel = self.example_channel()
+            channel.replace_mail_recipient(_RECIPIENTS[self._placeholder].example, recipient)
+            return channel
         try:
             channel = Channel(notification_url(self._url_for(recipient)))
         except ValueError:  # the error of a URL parser can quote the URL
