@@ -13,6 +13,7 @@ from incident_commander.paging.service import Notifications
 from incident_commander.response.responders import ResponderAsked, add_responder
 
 from ...mock_twilio import SID, TOKEN, reply, twilio_url
+from ..test_approvers import request_approval
 from .conftest import ANA, BEN, PEOPLE, ROUTES
 
 ACKNOWLEDGED = "You have acknowledged the incident, and its escalation has stopped."
@@ -38,6 +39,18 @@ async def test_a_reply_acknowledges_once_even_after_a_restart_and_if_it_arrives_
     await shop.release("Errors")
     assert "already sent" in await shop.hears(request)
     assert (await shop.incident("Errors")).taken_by == ""
+
+
+@pytest.mark.parametrize("words", ["", "yes", "ok", "approve", "esc"])
+async def test_a_reply_from_an_approver_never_approves_a_waiting_fix(shop, words):
+    await shop.give_roles(ana="approver")
+    await shop.fire("Errors")
+    code = shop.last(ANA).code
+    assert await request_approval(shop) == ["ana: CRITICAL, needs your approval"]
+    await shop.texts(ANA, f"{words} {code}")
+    incident = await shop.incident("Errors")
+    assert (incident.status, incident.taken_by) == ("awaiting_approval", "" if words in ("approve", "esc") else "ana")
+    assert await shop.events("Errors", "approval.answered") == []
 
 
 async def test_a_forged_request_is_refused(phoned):
