@@ -15,9 +15,7 @@ class Rule(Value):
     """One rule of rights.toml. The comment at the top of that file explains the values."""
 
     needs: Right | Literal["nothing", "account", "sender", "signature", "link"]
-    over: Literal["all", "any", "incident", "both incidents", "target", "service", "silence", "risk", "kill switch"] = (
-        "all"
-    )
+    over: Over = "all"
     limited: bool = False
     may_quote_diffs: bool = False
     personal: bool = False

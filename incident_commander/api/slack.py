@@ -50,6 +50,11 @@ _COMMAND: dict[str, object] = {
 _EVENT: dict[str, object] = {
     "requestBody": {"required": True, "content": {"application/json": {"schema": {"type": "object"}}}}
 }
+_REFUSALS: dict[int | str, dict[str, object]] = {
+    401: {"model": Problem, "description": "The request is not from Slack, is too old, or was received before."},
+    403: {"model": Problem, "description": "No signing secret is set."},
+    413: {"model": Problem, "description": "The body is too large."},
+}
 
 log = logging.getLogger(__name__)
 
@@ -88,12 +93,7 @@ def slack_router(services: ApiServices) -> APIRouter:
         "/api/slack/actions",
         response_model=PressResult,
         responses={
-            401: {
-                "model": Problem,
-                "description": "The request is not from Slack, is too old, or was received before.",
-            },
-            403: {"model": Problem, "description": "No signing secret is set."},
-            413: {"model": Problem, "description": "The body is too large."},
+            **_REFUSALS,
             422: {"model": Problem, "description": "The payload is not from a button of this app."},
             503: {"model": Problem, "description": "Press again in a moment."},
         },
@@ -115,12 +115,8 @@ def slack_router(services: ApiServices) -> APIRouter:
     @router.post(
         "/api/slack/events",
         responses={
-            401: {
-                "model": Problem,
-                "description": "The request is not from Slack, is too old, or was received before.",
-            },
+            **_REFUSALS,
             403: {"model": Problem, "description": "No signing secret or no bot token is set."},
-            413: {"model": Problem, "description": "The body is too large."},
             422: {"model": Problem, "description": "The body is not an event."},
             503: {"model": Problem, "description": "Too many questions are waiting. Slack sends the event again."},
         },
@@ -151,12 +147,7 @@ def slack_router(services: ApiServices) -> APIRouter:
     @router.post(
         "/api/slack/commands",
         responses={
-            401: {
-                "model": Problem,
-                "description": "The request is not from Slack, is too old, or was received before.",
-            },
-            403: {"model": Problem, "description": "No signing secret is set."},
-            413: {"model": Problem, "description": "The body is too large."},
+            **_REFUSALS,
             422: {"model": Problem, "description": "The body is not a slash command."},
             503: {"model": Problem, "description": "Send the command again in a moment."},
         },

@@ -2,6 +2,7 @@
 
 import contextlib
 import logging
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Mapping
 from contextvars import ContextVar
 from dataclasses import replace
@@ -175,6 +176,11 @@ async def act(state: OperatorState, control: str, work: Work) -> None:
         state.busy, state.told_by = "", control
         state.notice, state.problem = local_text(notice, utc_now()), local_text(problem, utc_now())
         state.done += control.startswith(TOAST) and not problem
+
+
+def answers_in(form: Mapping[str, object]) -> dict[str, str]:
+    """Return the fields of a submitted form as text. A field that is missing reads as an empty string."""
+    return defaultdict(str, {name: str(value or "") for name, value in form.items()})
 
 
 def sentence(text: str) -> str:

@@ -16,7 +16,7 @@ from ...domain.texts.messages import as_sentence
 from ...paging.on_call.changes import require_confirmation
 from ...paging.on_call.stored_overrides import stored_overrides
 from ...paging.on_call.threads import computed
-from ...paging.routes.documents import Document, routes_of, with_urls
+from ...paging.routes.documents import Document
 from ...paging.schedules.model import Schedule
 from ...store.encrypted import EncryptedValues
 from ..routes_editor import Outdated, ReadOnly, RoutesEditor, Unconfirmed
@@ -199,10 +199,7 @@ def _counts(organisation: Organisation, plan: ImportPlan, after: Imported) -> di
 def _proof(
     organisation: Organisation, plan: ImportPlan, overrides: Sequence[Override], removed: Sequence[Override]
 ) -> Proof:
-    def as_url(url: str, key: str) -> str:  # a calendar's placeholder is not valid as it is
-        return "https://saved.invalid/" if key.startswith("schedules.") else url
-
-    routes = routes_of(with_urls(plan.routes, as_url))
+    routes = plan.routing_file()
     start, end = organisation.compared_from, organisation.compared_until
     unedited = {name: Schedule.model_validate(each) for name, each in plan.unedited.items() if "layers" in each}
     local = LocalChanges(unedited, removed)

@@ -1,6 +1,5 @@
 """The event handlers for the personal channels and the channel templates on the account page."""
 
-from collections import defaultdict
 from collections.abc import Awaitable, Callable
 
 import reflex as rx
@@ -11,7 +10,7 @@ from ...paging.channels.web_push import Subscription
 from ...paging.personal.service import PersonalChannels
 from ...paging.personal.stored import Address
 from ...views.operations import Operations
-from ..operator import CALLER, TOAST, OperatorState, act
+from ..operator import CALLER, TOAST, OperatorState, act, answers_in
 from ..services import NotRunning, running
 
 CONTROL = f"{TOAST}channels"
@@ -141,7 +140,7 @@ async def _apply(
     state: ChannelsState, form: Form, change: Callable[[PersonalChannels, str, Form], Awaitable[str]]
 ) -> None:
     async def work(operations: Operations, by: str) -> str:
-        fields = defaultdict(str, {name: str(value or "") for name, value in form.items()})
+        fields = answers_in(form)
         try:
             return await change(operations.personal_channels, by, fields)
         finally:  # a test that fails can remove an expired device

@@ -1,6 +1,5 @@
 """The event handlers of the account page."""
 
-from collections import defaultdict
 from collections.abc import Awaitable, Callable
 from datetime import tzinfo
 
@@ -15,7 +14,7 @@ from ...domain.texts.reader_zone import local_time, reading_in
 from ...paging.on_call.subscriptions import revocation_reminder
 from ...paging.personal.losses import AccountChange, ChannelLoss, channel_loss
 from ...views.operations import Operations
-from ..operator import CALLER, TOAST, OperatorState, act, zone_of
+from ..operator import CALLER, TOAST, OperatorState, act, answers_in, zone_of
 from ..services import access, running
 
 CONTROL = f"{TOAST}account"
@@ -151,7 +150,7 @@ class AccountState(OperatorState):
 
 async def _apply(state: AccountState, form: Form, change: Callable[[Accounts, str, Form], Awaitable[str]]) -> None:
     async def work(_: Operations, by: str) -> str:
-        fields = defaultdict(str, {name: str(value or "") for name, value in form.items()})
+        fields = answers_in(form)
         notice = await change(access().identity.accounts, by, fields)
         async with state:
             await state._read()

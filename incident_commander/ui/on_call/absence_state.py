@@ -1,6 +1,5 @@
 """The event handlers that enter, cover and cancel absences."""
 
-from collections import defaultdict
 from datetime import tzinfo
 
 import reflex as rx
@@ -10,7 +9,7 @@ from ...domain.texts.reader_zone import reading_in, typed_time
 from ...paging.on_call.absences.requests import AbsenceAsked, Actor, CoverAsked
 from ...views.on_call.absences import decided_overview
 from ...views.operations import Operations
-from ..operator import CALLER, act, zone_of
+from ..operator import CALLER, act, answers_in, zone_of
 from .absence_rows import AbsenceRow, absence_row
 from .state import CONTROL, Form, OnCallState, apply_change, confirmed_warnings, shown_to
 
@@ -28,7 +27,7 @@ class AbsenceState(OnCallState):
         """Show the shifts of the absence in the form, and its effects. This changes nothing."""
 
         async def work(operations: Operations, _: str) -> str:
-            actor, zone, answers = _actor(operations), zone_of(self), {k: str(v or "") for k, v in form.items()}
+            actor, zone, answers = _actor(operations), zone_of(self), answers_in(form)
             decision = await operations.absences.preview(actor, asked_in(answers, zone))
             with reading_in(zone):
                 row = absence_row(decided_overview(decision, actor), utc_now(), is_preview=True)
@@ -81,7 +80,7 @@ class AbsenceState(OnCallState):
 
 def asked_in(form: Form, zone: tzinfo) -> AbsenceAsked:
     """Return the request that the form stands for. A day without a time is a whole day in `zone`."""
-    answers = defaultdict(str, form)
+    answers = answers_in(form)
     asked: dict[str, object] = {name: answers[name] for name in ("person", "cover", "reason") if answers[name]}
     for day, clock, moment in (("first_day", "first_time", "starts_at"), ("last_day", "last_time", "ends_at")):
         if answers[clock]:

@@ -2,7 +2,6 @@
 
 import asyncio
 import logging
-from collections import defaultdict
 from collections.abc import Awaitable
 from zoneinfo import ZoneInfo
 
@@ -21,7 +20,7 @@ from ...onboarding.importing.sources.source import Progress
 from ...onboarding.routes_review import Review as Effect
 from ...views.on_call.imports import report_view, shortened
 from ...views.operations import Operations
-from ..operator import TOAST, act, zone_of
+from ..operator import TOAST, act, answers_in, zone_of
 from .editor_state import EDIT, ORGANISATION, Editing, EditorState, Review, editor_of, review_of
 from .state import Form, apply_change
 from .times import in_reader_zone, schedule_zones
@@ -74,9 +73,7 @@ class ImportState(EditorState):
             async with self:
                 self.step, self.percent = "Connecting", 0
             try:
-                await _preview(
-                    self, operations, defaultdict(str, {name: str(each or "") for name, each in form.items()})
-                )
+                await _preview(self, operations, answers_in(form))
             except ImportFailed as error:
                 raise ValueError(f"{error}. Nothing was changed.") from None
             except _Cancelled:

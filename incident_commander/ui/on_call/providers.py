@@ -9,6 +9,7 @@ from ..components.commands import command
 from ..components.dialogs import dialog, opener
 from ..components.operator import choice, control_form, field, form_dialog, hidden, problem, submit
 from ..components.panels import muted, panel, rows
+from .confirming import dialog_head
 from .editor import ReportingDialog, confirmation
 from .providers_state import CONTROL, ProvidersState
 from .state import OnCallState
@@ -146,7 +147,6 @@ def _connect_dialog(provider: str, title: str, handler: EventHandler, *fields: r
 
 
 def _disconnect_dialog() -> rx.Component:
-    cancel = rx.el.button("Cancel", type="button", class_name="quiet-button", data_closes="")
     form = control_form(
         rx.el.input(type="hidden", name="provider"),
         field("Service", "title", read_only=True),
@@ -160,7 +160,7 @@ def _disconnect_dialog() -> rx.Component:
         reset=False,
     )
     return ReportingDialog.create(
-        rx.el.div(rx.el.h2("Disconnect"), cancel, class_name="panel-head"),
+        dialog_head("Disconnect"),
         form,
         problem(CONTROL),
         data_dialog="disconnect",

@@ -1,6 +1,5 @@
 """The event handlers that connect, test and disconnect Twilio and the mail server."""
 
-from collections import defaultdict
 from collections.abc import Awaitable, Callable
 
 import reflex as rx
@@ -12,7 +11,7 @@ from ...paging.personal.providers import MailServer, Provider, TwilioSender
 from ...paging.personal.service import PersonalChannels
 from ...paging.routes.unconnected import some_people
 from ...views.operations import Operations
-from ..operator import TOAST, act
+from ..operator import TOAST, act, answers_in
 from .state import Form, OnCallState
 
 CONTROL = f"{TOAST}providers"
@@ -113,7 +112,7 @@ async def _apply(
     state: ProvidersState, form: Form, change: Callable[[PersonalChannels, str, Form], Awaitable[str]]
 ) -> None:
     async def work(operations: Operations, by: str) -> str:
-        answers = defaultdict(str, {name: str(each or "") for name, each in form.items()})
+        answers = answers_in(form)
         try:
             return await change(operations.personal_channels, by, answers)
         finally:  # a failed test changes the panel too

@@ -1,6 +1,5 @@
 """The event handlers of the on-call page."""
 
-from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable
 
 import reflex as rx
@@ -23,7 +22,7 @@ from ...views.on_call.listing import MAX_SEARCH_CHARACTERS
 from ...views.on_call.overview import service_of
 from ...views.operations import Operations
 from ..hosting.links import server_url
-from ..operator import CALLER, TOAST, OperatorState, act, sentence, zone_of
+from ..operator import CALLER, TOAST, OperatorState, act, answers_in, sentence, zone_of
 from ..services import NotRunning, running
 from .absence_rows import AbsenceRow, read_absences
 from .reading import ChangeRow, read_page, search_href
@@ -234,7 +233,7 @@ async def apply_change(
     """Make a change and reload the page, or ask the viewer to confirm the change's effects."""
 
     async def work(operations: Operations, by: str) -> str:
-        answers = defaultdict(str, {name: str(each or "") for name, each in form.items()})
+        answers = answers_in(form)
         try:
             notice = await change(operations, by, answers)
         except Unconfirmed as error:

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from ....domain.override import Override
 from ....paging.routes.documents import PLACEHOLDER, Document, document_of, routes_of, with_urls
-from ....paging.routes.routing_file import RoutingError
+from ....paging.routes.routing_file import RoutingError, RoutingFile
 from ..model import Finding, Organisation, Target
 from .escalations import Timeline, steps_of
 from .leftovers import settle_leftovers
@@ -44,6 +44,10 @@ class ImportPlan:
     overwrites: tuple[str, ...]
     unedited: Mapping[str, Document]
     memory: Memory
+
+    def routing_file(self) -> RoutingFile:
+        """Return the routes for computing shifts. They cannot page anybody, because their saved URLs are hidden."""
+        return _file_of(self.routes)
 
 
 def plan_import(
@@ -125,9 +129,11 @@ def _general_findings(organisation: Organisation) -> list[Finding]:
 
 def _validated(document: Document) -> Document:
     """Return a validated copy of a document with placeholders, in the form in which the editor returns it."""
+    return with_urls(document_of(_file_of(document)), lambda url, _: url.removeprefix(_HIDDEN_URL))
 
+
+def _file_of(document: Document) -> RoutingFile:
     def as_url(url: str, _key: str) -> str:
         return _HIDDEN_URL + url if url.startswith(PLACEHOLDER) else url
 
-    valid = document_of(routes_of(with_urls(document, as_url)))
-    return with_urls(valid, lambda url, _: url.removeprefix(_HIDDEN_URL))
+    return routes_of(with_urls(document, as_url))

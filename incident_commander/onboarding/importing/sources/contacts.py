@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from datetime import timedelta
 
 from ....domain.texts.wording import counted
+from ....paging.channels.addresses import PHONE_PATTERN
 from ..model import Contact, Finding
 
 _SIGNIFICANT_ZERO = ("39", "225", "229", "241", "242", "378", "379")
@@ -17,7 +18,7 @@ def phone_number(country_code: str, national: str) -> str | None:
     digits = re.sub(r"[\s().-]", "", national.replace("(0)", ""))
     if not digits.startswith("+"):
         digits = f"+{country_code}{digits if country_code in _SIGNIFICANT_ZERO else digits.removeprefix('0')}"
-    return digits if re.fullmatch(r"\+[1-9][0-9]{6,14}", digits) else None
+    return digits if re.fullmatch(PHONE_PATTERN, digits) else None
 
 
 def in_order(contacts: Iterable[Contact]) -> tuple[Contact, ...]:
