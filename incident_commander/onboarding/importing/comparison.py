@@ -1,6 +1,6 @@
 """Compares an imported schedule, shift by shift, with the final schedule that the old tool computed."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import NamedTuple
@@ -94,30 +94,43 @@ def compare_schedule(
         on_call.set_overrides(applied)
         return on_call.turns(name, start, end)
 
-    ours, local = turns(routes.schedules, overrides), local or LocalChanges()
+    local = local or LocalChanges()
     without_change: dict[str, Sequence[Turn]] = {}
     if removed := [each for each in local.removed_overrides if each.schedule == name]:
         without_change[_REMOVED_OVERRIDE] = turns(routes.schedules, [*removed, *overrides])
     if name in local.unedited:
         without_change[_EDITED] = turns({name: local.unedited[name]}, overrides)
-    unknown = {each.person: _stranger(each) for each in old.final_shifts or ()}
-    names = unknown | dict(people)
-    covers = [Cover(each.starts_at, each.ends_at, (names[each.person],)) for each in old.final_shifts or ()]
-    theirs = turns_of(covers, start, end, sorted({each.people[0] for each in covers}))
+
+    final_shifts = old.final_shifts or ()
+    strangers = {each.person: _stranger(each) for each in final_shifts if each.person not in people}
     own_overrides = [each for each in overrides if each.schedule == name and not is_imported(each)]
-    strangers = {label for person, label in unknown.items() if person not in people}
-    results = [(turn, list(_differences(turn, ours))) for turn in theirs]
-    shifts = [found for turn, found in results if turn.people or found]
+
+    def with_cause(difference: Difference) -> Difference:
+        cause = _local_cause(difference, without_change) or _cause(difference, old, strangers.values(), own_overrides)
+        return difference.updated({"cause": cause})
+
+    theirs = _final_turns(final_shifts, {**people, **strangers}, start, end)
+    shifts = _differences_by_shift(theirs, turns(routes.schedules, overrides))
     return ScheduleComparison(
         schedule=name,
         shifts=len(shifts),
-        identical=sum(not found for found in shifts),
-        differences=tuple(
-            each.updated({"cause": _local_cause(each, without_change) or _cause(each, old, strangers, own_overrides)})
-            for found in shifts
-            for each in found
-        ),
+        identical=shifts.count([]),
+        differences=tuple(with_cause(each) for differences in shifts for each in differences),
     )
+
+
+def _final_turns(
+    shifts: Sequence[model.Shift], names: Mapping[str, str], start: datetime, end: datetime
+) -> Sequence[Turn]:
+    """Return the old tool's final shifts as turns, with a name in place of each ID."""
+    covers = [Cover(each.starts_at, each.ends_at, (names[each.person],)) for each in shifts]
+    return turns_of(covers, start, end, sorted({each.people[0] for each in covers}))
+
+
+def _differences_by_shift(theirs: Sequence[Turn], ours: Sequence[Turn]) -> list[list[Difference]]:
+    """Return the differences in each of the old tool's shifts. A gap counts only if somebody is on call here."""
+    compared = ((turn, list(_differences(turn, ours))) for turn in theirs)
+    return [differences for turn, differences in compared if turn.people or differences]
 
 
 def _why_not_comparable(old: model.Schedule, name: str, routes: RoutingFile) -> str:
@@ -151,12 +164,14 @@ def _differences(theirs: Turn, ours: Sequence[Turn]) -> Iterator[Difference]:
             )
 
 
-def _cause(difference: Difference, old: model.Schedule, strangers: set[str], own_overrides: Sequence[Override]) -> str:
+def _cause(
+    difference: Difference, old: model.Schedule, strangers: Collection[str], own_overrides: Sequence[Override]
+) -> str:
     def overlaps(periods: Iterable[Override | model.Override]) -> bool:
         return any(each.starts_at < difference.ends_at and each.ends_at > difference.starts_at for each in periods)
 
     length = difference.ends_at - difference.starts_at
-    if strangers.intersection(difference.there):
+    if any(name in strangers for name in difference.there):
         return "The old tool schedules a user who was deleted or cannot be paged."
     if overlaps(own_overrides):
         return "An override that was added in Incident Commander applies in this period."

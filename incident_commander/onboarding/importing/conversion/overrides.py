@@ -34,19 +34,39 @@ def plan_overrides(
     Args:
         last_ids: The overrides of the last import. Those that have been removed since then are not added again.
     """
-    schedules = plan.routes.get("schedules", {})
-    others = {name for name, each in schedules.items() if not each.get(ORIGIN, "").startswith(f"{tool} ")}
-    others -= set(plan.schedules.values())
     earlier = [each for each in stored if is_imported(each) and each.ends_at > now]
-    kept = [each for each in earlier if each.schedule in others]
-    room = room_for_overrides([*kept, *(each for each in stored if not is_imported(each))], now)
-    removed_ids, people = set(last_ids) - {each.id for each in earlier}, plan.routes["people"]
-    removed_ids |= {each.id for each in plan.overrides if each.schedule not in schedules or each.person not in people}
+    of_other_tools = _of_other_tools(tool, plan, earlier)
+    added_here = [each for each in stored if not is_imported(each)]
+    room = room_for_overrides([*of_other_tools, *added_here], now)
+
+    removed_ids = _removed_here(plan, earlier, last_ids)
     wanted = [each for each in plan.overrides if each.id not in removed_ids]
     left_out = sorted(wanted, key=lambda each: each.starts_at)[room:]
     left_out_ids = {each.id for each in left_out}
-    overrides = (*kept, *(each for each in wanted if each.id not in left_out_ids))
-    findings = [
+    return OverridePlan(
+        overrides=(*of_other_tools, *(each for each in wanted if each.id not in left_out_ids)),
+        findings=_findings(left_out),
+        removed_here=tuple(each for each in plan.overrides if each.id in removed_ids),
+    )
+
+
+def _of_other_tools(tool: str, plan: ImportPlan, earlier: Sequence[Override]) -> list[Override]:
+    """Return the imported overrides of the schedules that do not belong to this import."""
+    schedules = plan.routes.get("schedules", {})
+    others = {name for name, each in schedules.items() if not each.get(ORIGIN, "").startswith(f"{tool} ")}
+    others -= set(plan.schedules.values())
+    return [each for each in earlier if each.schedule in others]
+
+
+def _removed_here(plan: ImportPlan, earlier: Sequence[Override], last_ids: Collection[str]) -> set[str]:
+    """Return the IDs of the overrides that were removed here, or whose schedule or person was."""
+    schedules, people = plan.routes.get("schedules", {}), plan.routes["people"]
+    removed = set(last_ids) - {each.id for each in earlier}
+    return removed | {each.id for each in plan.overrides if each.schedule not in schedules or each.person not in people}
+
+
+def _findings(left_out: Sequence[Override]) -> list[Finding]:
+    return [
         Finding(
             kind="schedule",
             subject=schedule,
@@ -55,4 +75,3 @@ def plan_overrides(
         )
         for schedule, number in Counter(each.schedule for each in left_out).items()
     ]
-    return OverridePlan(overrides, findings, tuple(each for each in plan.overrides if each.id in removed_ids))

@@ -1,4 +1,4 @@
-"""Decides what entering, covering or cancelling an absence changes, and whom to tell. This stores nothing."""
+"""Decides what entering, covering or cancelling an absence changes, and whom to notify. This stores nothing."""
 
 import secrets
 from collections.abc import Collection, Mapping, Sequence
@@ -86,8 +86,8 @@ def enter(before: Situation, actor: Actor, asked: AbsenceAsked) -> Decision:
         absence = absence.updated({"covers": (cover,)})
         cause += f" {cover.person} covers all of their shifts."
     limits = limits_of(before.routing, absence, before.now)
-    told = [each.person for each in absence.covers]
-    return _decided(before, absence, f"{person} is away", cause, told, limits)
+    notified = [each.person for each in absence.covers]
+    return _decided(before, absence, f"{person} is away", cause, notified, limits)
 
 
 def cover(before: Situation, actor: Actor, absence_id: str, asked: CoverAsked) -> Decision:
@@ -95,32 +95,25 @@ def cover(before: Situation, actor: Actor, absence_id: str, asked: CoverAsked) -
     absence = before.find(absence_id)
     person = _colleague(before, "person", _person(before, actor, asked.person), absence.person)
     schedule = asked.schedule and known_name("schedule", asked.schedule, before.on_call.schedules)
-    shifts = [each for each in shifts_in(before.on_call, absence, before.now) if schedule in (None, each.schedule)]
-    wanted = [each for each in shifts if not each.is_covered]
-    if not wanted:
-        others = list(dict.fromkeys(name for each in shifts for name in each.covered_by))
-        taken = f"these shifts are already covered by {people_text(others)}"
-        raise AlreadyCovered(taken if others else f"{absence.person} has no matching shifts that need cover")
+    wanted = _shifts_to_cover(before, absence, schedule)
     if not actor.acts_for_others and not may_volunteer(before.on_call, absence, person, wanted):
         raise Forbidden("you can cover only if you were asked, or if you share the schedule")
     _check_present(before, "person", person, wanted)
+
     agreed = AgreedCover(person=person, schedule=schedule, since=before.now)
     absence = absence.updated({"covers": (*absence.covers, agreed)})
+    on_call = before.changed(absence).on_call
+    remaining = uncovered_shifts(on_call, absence, before.now)
+    _check_effect(on_call, person, wanted, remaining)
+
     subject = f"{person} covers for {absence.person} in {people_text(sorted({each.schedule for each in wanted}))}"
-    cause = f"{subject}."
+    cause, notified = f"{subject}.", [person]
     if actor.person != person:
         cause += f" {actor.name} entered this."
-    on_call = before.changed(absence).on_call
-    left = uncovered_shifts(on_call, absence, before.now)
-    turns = (turn for each in wanted for turn in on_call.turns(each.schedule, each.start, each.end))
-    if all(each in left for each in wanted) or not any(person in turn.people for turn in turns):
-        problem = f"{person} is already on call during these shifts, or an override replaces them"
-        raise BadAbsence("person", person, problem, "ask another colleague to cover these shifts")
-    told = [person]
-    if not left:
-        told += absence.asked
+    if not remaining:
         cause += " No more cover is needed."
-    return _decided(before, absence, subject, cause, told)
+        notified += absence.asked
+    return _decided(before, absence, subject, cause, notified)
 
 
 def cancel(before: Situation, actor: Actor, absence_id: str) -> Decision:
@@ -131,9 +124,13 @@ def cancel(before: Situation, actor: Actor, absence_id: str) -> Decision:
     after = before.changed(ended)
     comparison = Comparison.of(before.routing, after.routing, now, absence)
     cause = f"{actor.name} cancelled the absence of {absence.person} {period_of(absence, now)}. No cover is needed."
-    told = [absence.person, *(each.person for each in absence.covers), *(absence.asked if absence.announced else ())]
+    notified = [
+        absence.person,
+        *(each.person for each in absence.covers),
+        *(absence.asked if absence.announced else ()),
+    ]
     warnings = comparison.warnings()
-    texts = dict.fromkeys(told, cause) | shift_notices(cause, comparison.shifts, now)
+    texts = dict.fromkeys(notified, cause) | shift_notices(cause, comparison.shifts, now)
     subject = f"The absence of {absence.person} was cancelled"
     own = own_subjects(comparison.shifts, f"the absence of {absence.person} was cancelled", now)
     letters = _letters(subject, own, texts, comparison.lost_backups())
@@ -156,15 +153,15 @@ def _decided(
     absence: StoredAbsence,
     subject: str,
     cause: str,
-    told: Collection[str],
+    notified: Collection[str],
     limits: Sequence[str] = (),
 ) -> Decision:
-    """Tell the absent person, the people in `told` and everybody whose shifts change. All of them get the warnings."""
+    """Notify the absent person, the people in `notified` and everybody whose shifts change, with the warnings."""
     after, now = before.changed(absence), before.now
     comparison = Comparison.of(before.routing, after.routing, now, absence)
     warnings = [*comparison.lost_backups(), *comparison.absent_on_call()]
     followed = follow(after.routing, after.on_call, absence, now)
-    texts = dict.fromkeys((absence.person, *told), cause) | shift_notices(cause, comparison.shifts, now)
+    texts = dict.fromkeys((absence.person, *notified), cause) | shift_notices(cause, comparison.shifts, now)
     texts[absence.person] = "\n".join((texts[absence.person], followed.status, *limits))
     own = own_subjects(comparison.shifts, f"{absence.person} is away", now)
     letters = _letters(subject, own | {absence.person: subject}, texts, warnings)
@@ -202,6 +199,28 @@ def _check_present(situation: Situation, part: str, colleague: str, shifts: Sequ
     if shifts and not any(is_free(situation.on_call, colleague, each) for each in shifts):
         problem = f"these shifts are during the absence of {colleague}"
         raise BadAbsence(part, colleague, problem, "ask another colleague to cover these shifts")
+
+
+def _shifts_to_cover(situation: Situation, absence: StoredAbsence, schedule: str | None) -> list[AbsentShift]:
+    """Return the uncovered shifts in one schedule or in all. Raises AlreadyCovered if there are none."""
+    shifts = [
+        each for each in shifts_in(situation.on_call, absence, situation.now) if schedule in (None, each.schedule)
+    ]
+    if uncovered := [each for each in shifts if not each.is_covered]:
+        return uncovered
+    if colleagues := list(dict.fromkeys(name for each in shifts for name in each.covered_by)):
+        raise AlreadyCovered(f"these shifts are already covered by {people_text(colleagues)}")
+    raise AlreadyCovered(f"{absence.person} has no matching shifts that need cover")
+
+
+def _check_effect(
+    after: OnCall, colleague: str, wanted: Sequence[AbsentShift], remaining: Sequence[AbsentShift]
+) -> None:
+    """Refuse cover that relieves the absent person of no shift, or that does not put the colleague on call."""
+    turns = (turn for each in wanted for turn in after.turns(each.schedule, each.start, each.end))
+    if all(each in remaining for each in wanted) or not any(colleague in turn.people for turn in turns):
+        problem = f"{colleague} is already on call during these shifts, or an override replaces them"
+        raise BadAbsence("person", colleague, problem, "ask another colleague to cover these shifts")
 
 
 def _check_room(situation: Situation, absence: StoredAbsence) -> None:

@@ -26,7 +26,6 @@ def route_form(draft: Draft, subject: str) -> Form:
         select(f"then-{place}", f"Step {place}", name, names)
         for place, name in enumerate((*route.get("then", ()), "", ""), 2)
     ]
-    repeat = "true" if route.get("repeat") is True else str(int(route["repeat"])) if "repeat" in route else ""
     wait, *later_waits = _wait_fields(route, len(later))
     fields = [
         FormField(name="name", label="Name (optional)", value=route.get("name", ""), example="Payments", wide=True),
@@ -35,7 +34,7 @@ def route_form(draft: Draft, subject: str) -> Form:
         *first,
         wait.updated({"wide": len(first) % 2 == 0}),  # so that each later step shares a row with its wait
         *(field for pair in zip(later, later_waits, strict=True) for field in pair),
-        select("repeat", "Repeat the steps", repeat, ({repeat: f"{repeat} times"} | _REPEATS).items()),
+        _repeat_field(route),
         FormField(
             name="page_risks_outside",
             label="Working hours (optional). A predicted outage pages if it is due before the next working day.",
@@ -80,6 +79,17 @@ def import_form(draft: Draft, _: str) -> Form:
 def keeping_form(_draft: Draft, _subject: str) -> Form:
     """Return the change that saves the routes as they are, which ends the warning that they may be out of date."""
     return Form("Keep these routes", [], lambda _: None)
+
+
+def _repeat_field(route: Document) -> FormField:
+    """Return the choice of repeats, which includes the route's own number if that is not a usual one."""
+    if "repeat" not in route:
+        chosen = ""
+    elif route["repeat"] is True:
+        chosen = "true"
+    else:
+        chosen = str(int(route["repeat"]))
+    return select("repeat", "Repeat the steps", chosen, ({chosen: f"{chosen} times"} | _REPEATS).items())
 
 
 def _wait_fields(route: Document, later_steps: int) -> list[FormField]:
