@@ -18,7 +18,7 @@ EVENT_OF_STATE: dict[RequestState, EventKind] = {
 }
 RESPONDER_EVENTS = tuple(EVENT_OF_STATE.values())
 ESCALATION_PREFIX = "responder:"
-"""The start of the key under which a request's escalation is stored, beside those of the routes."""
+"""The start of the key under which a request's escalation is stored, next to those of the routes."""
 
 
 class ResponderRequest(Value):

@@ -45,7 +45,7 @@ class TrialMode(Value):
 
 
 class WithheldPage(Value):
-    """A page that trial mode kept from being sent. This is the payload of `page.withheld`.
+    """A page that was not sent because of trial mode. This is the payload of `page.withheld`.
 
     Attributes:
         recipient: The person or shared channel. It is empty for a channel that gets every message.

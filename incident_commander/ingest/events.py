@@ -101,7 +101,7 @@ class AlertEvents:
         self.append(alert_key(incident_id, kind, alert, doors), kind, incident_id, payload)
 
     def declared(self, incident_id: IncidentId, alert: Alert, doors: tuple[EndpointReport, ...]) -> None:
-        """Record who declared an incident, given the alert that stands for their declaration."""
+        """Record who declared an incident, given the alert that represents their declaration."""
         payload: JsonObject = {
             "name": alert.name,
             "service": alert.service or "",

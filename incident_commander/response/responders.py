@@ -52,7 +52,7 @@ async def add_responder(
     Raises:
         UnknownIncident: There is no incident with this ID.
         NotPossible: The incident has ended, belongs to a practice run, or has too many requests.
-        UnknownPerson: The name is unknown, or stands for nobody who can be paged now.
+        UnknownPerson: The name is unknown, or none of its people can be paged now.
     """
     async with database.write(urgent=True) as unit:
         await unfinished(unit, incident_id)
@@ -76,7 +76,7 @@ async def add_responder(
 
 
 def responder_names(routing: Routing) -> tuple[str, ...]:
-    """Return the names that can be added as responders. Some of them may stand for nobody at the moment."""
+    """Return the names that can be added as responders. A schedule may have nobody on call at the moment."""
     groups = (*routing.file.schedules, *routing.file.teams) if routing.file else ()
     return (*groups, *routing.named, *routing.directory.unlisted)
 

@@ -1,4 +1,4 @@
-"""Reads and records the requests for responders of an incident, which are kept in the ledger."""
+"""Reads and records the requests for responders of an incident, which are stored in the ledger."""
 
 from ..domain.base import IncidentId
 from ..domain.responders import EVENT_OF_STATE, RESPONDER_EVENTS, ResponderRequest, requests_in

@@ -45,7 +45,7 @@ def trial_mode_view(trial: TrialMode | None, *, may_read: bool = True) -> TrialM
 
 
 def withheld_rows(record: IncidentRecord) -> tuple[WithheldRow, ...]:
-    """Return the pages that trial mode kept from being sent, oldest first."""
+    """Return the pages that were not sent because of trial mode, oldest first."""
     rows = []
     for event in record.of_kind("page.withheld")[:MAX_ROWS]:
         page = WithheldPage.model_validate(event.payload)

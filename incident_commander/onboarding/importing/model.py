@@ -197,7 +197,7 @@ class Rule(Value):
     """A routing rule. The first rule that matches an alert applies. Alternatives are written as consecutive rules.
 
     Attributes:
-        scope: The conditions that stand for the rule's owner in the old tool, such as a team, service or integration.
+        scope: The conditions that identify the rule's owner in the old tool, such as a team, service or integration.
         conditions: The rule's own conditions that were understood. All of them must hold.
         unknown_conditions: Further conditions that were not understood, as the old tool shows them.
         severities: The severities that the rule is limited to, if any.

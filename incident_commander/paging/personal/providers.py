@@ -58,7 +58,7 @@ class TwilioSender:
 
 @dataclass(frozen=True, slots=True)
 class MailServer:
-    """The SMTP server that sends email. An empty `port` stands for the usual port of the encryption."""
+    """The SMTP server that sends email. An empty `port` means the usual port of the encryption."""
 
     host: str = ""
     port: str = ""

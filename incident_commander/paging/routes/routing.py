@@ -182,11 +182,11 @@ class Routing:
         return Chain(steps, waits, self._rounds(route), waits_until, self._is_unstaffed(route, now))
 
     def members(self, *names: str) -> tuple[str, ...]:
-        """Return the people, schedules and channels that these names stand for, with each team replaced by its own."""
+        """Return the people, schedules and channels with these names, with each team replaced by its members."""
         return self.file.members(*names) if self.file else names
 
     def _first_members(self, name: str, now: datetime) -> Sequence[str]:
-        """Return what a name in a first step stands for. If a team reaches a person, no member needs a stand-in."""
+        """Expand a name in a first step. If a team reaches a person, no member needs a stand-in."""
         members = {member: self.recipients_of(member, now) for member in self.members(name)}
         is_staffed = any(map(_has_person, members.values()))
         return [member for member, recipients in members.items() if recipients or not is_staffed]

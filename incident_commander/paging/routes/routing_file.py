@@ -266,7 +266,7 @@ class RoutingFile(Value):
     routes: tuple[Route, ...] = Field(min_length=1)
 
     def members(self, *names: str) -> tuple[str, ...]:
-        """Return the people, schedules and channels that these names stand for, with each team replaced by its own."""
+        """Return the people, schedules and channels with these names, with each team replaced by its members."""
         seen: dict[str, None] = {}
         waiting = list(reversed(names))
         while waiting:

@@ -62,7 +62,7 @@ async def _resolutions(
 ) -> list[Notification]:
     """Resolve an ended incident in the paging services that it was sent to earlier, which would otherwise page on.
 
-    The responders whom a person added are told too.
+    The responders whom a person added are notified too.
     """
     before, phase = found.before, current_state(found.before, found.incident, history, ()).phase
     if before is None or before.phase in ENDED or phase not in ENDED:

@@ -1,4 +1,4 @@
-"""Starts, extends and ends trial mode, and tells people about it.
+"""Starts, extends and ends trial mode, and notifies people of these changes.
 
 Each change is stored in the transaction that records it and queues its message, so a restart neither repeats nor loses
 a message. Paging does not depend on this module to resume: it compares the stored end with the clock.
@@ -109,7 +109,7 @@ class TrialModeSwitch:
         self._notifications.courier.wake()
 
     async def _remind(self, unit: Unit, trial: TrialMode, now: datetime) -> None:
-        """Remind the admins. If none of them has a channel, remind everybody who was told of the start."""
+        """Remind the admins. If none of them has a channel, remind everybody who was notified of the start."""
         await put_trial_mode(unit, trial.updated({"is_reminded": True}))
         channels = self._channels_of(admins(self._notifications.routing)) or self._everybody(now)
         body = f"Trial mode ends on {trial.end_text}, and paging resumes automatically. {_AT_THE_END}"

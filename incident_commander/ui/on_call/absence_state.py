@@ -79,7 +79,7 @@ class AbsenceState(OnCallState):
 
 
 def asked_in(form: Form, zone: tzinfo) -> AbsenceAsked:
-    """Return the request that the form stands for. A day without a time is a whole day in `zone`."""
+    """Return the request that was entered in the form. A day without a time is a whole day in `zone`."""
     answers = answers_in(form)
     asked: dict[str, object] = {name: answers[name] for name in ("person", "cover", "reason") if answers[name]}
     for day, clock, moment in (("first_day", "first_time", "starts_at"), ("last_day", "last_time", "ends_at")):

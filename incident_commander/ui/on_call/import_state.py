@@ -29,7 +29,7 @@ RESUME, DOWNLOAD = f"{TOAST}resume a heartbeat", "download the report"
 POLL_SECONDS = 0.3
 """How often a running import shows its progress, and checks whether it was cancelled."""
 READING_PERCENT = 90
-"""The part of the progress bar that stands for reading. The rest is for comparing."""
+"""The part of the progress bar that is used for reading. The rest is for comparing."""
 
 log = logging.getLogger(__name__)
 

@@ -19,7 +19,7 @@ _PROVIDER, _METHOD = TypeAdapter[Provider](Provider), TypeAdapter[Method](Method
 
 
 class ProvidersState(OnCallState):
-    """The dialogs for Twilio and the mail server. What is entered in them is never kept here.
+    """The dialogs for Twilio and the mail server. What is entered in them is never stored in this state.
 
     Attributes:
         losses: The warning about the people whom the disconnection in the open dialog would leave without a channel.

@@ -64,7 +64,7 @@ class IncidentData:
 
     @property
     def open_declarations(self) -> int:
-        """The number of firing alerts that stand for a person's declaration."""
+        """The number of firing alerts that represent a person's declaration."""
         return sum(each.is_declared and each.status == "firing" for each in self.alerts)
 
     @property

@@ -1,4 +1,4 @@
-"""Converts a rule's conditions to those of a route, which ignores letter case unless it is told not to."""
+"""Converts a rule's conditions to those of a route, which ignores letter case by default."""
 
 from ....domain.hours import DAYS, weekly_hours
 from ....domain.matchers import MOST_MATCHERS, LabelMatcher, parse_matchers

@@ -36,7 +36,7 @@ class Versions:
         return digest(key) in self.last.entries
 
     def is_as_imported(self, key: str, value: object) -> bool:
-        """Return whether the last import produced this value. None stands for an entry that does not exist."""
+        """Return whether the last import produced this value. None means that the entry does not exist."""
         return self.last.entries.get(digest(key)) == (None if value is None else digest([key, value]))
 
     def remember(self, key: str, value: object) -> None:

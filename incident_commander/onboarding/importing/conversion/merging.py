@@ -87,7 +87,7 @@ class Merge:
         return False
 
     def claim(self, name: str, origin: str) -> None:
-        """Record that an entry stands for an object that the old tool still has."""
+        """Record that an entry corresponds to an object that the old tool still has."""
         self.produced.add(origin)
         self._origins[name] = origin
 

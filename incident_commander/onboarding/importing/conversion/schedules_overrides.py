@@ -20,7 +20,7 @@ IMPORTED_BY = "import"
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """A period in which a person replaces another, or everybody. Without a person, it stands for an inexact period."""
+    """A period in which a person replaces another, or everybody. Without a person, it marks an inexact period."""
 
     start: datetime
     end: datetime

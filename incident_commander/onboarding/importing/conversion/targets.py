@@ -35,7 +35,7 @@ class Targets:
             self._add_team(team)
 
     def names(self, target: Target) -> list[str]:
-        """Return the names that stand for a target. There are none if it was deleted or has nobody in it."""
+        """Return a target's names in the routes. There are none if it was deleted or has nobody in it."""
         if target.kind in ("person", "team"):
             name = (self._people if target.kind == "person" else self._teams).get(target.id)
             return [name] if name else []

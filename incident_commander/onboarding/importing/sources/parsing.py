@@ -80,7 +80,7 @@ def all_parsed(shape: type[ShapeT], entries: Iterable[JsonValue], path: str, fin
 
 
 def id_of(sent: JsonValue) -> str:
-    """Return what tells an entry from the others in its list, even if it cannot be parsed."""
+    """Return a text that identifies an entry in its list, even if it cannot be parsed."""
     return str(sent.get("id") or sent) if isinstance(sent, dict) else str(sent)
 
 

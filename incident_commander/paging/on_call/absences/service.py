@@ -47,7 +47,7 @@ class Absences:
         return await self.read(lambda situation: decisions.enter(situation, actor, asked))
 
     async def add(self, actor: Actor, asked: AbsenceAsked, confirmed: Collection[str] | None = None) -> Decision:
-        """Enter an absence, and tell the colleague who covers or ask colleagues to."""
+        """Enter an absence, and notify the colleague who covers, or ask colleagues to cover."""
         return await self._change(
             "absence.added", actor, confirmed, lambda situation: decisions.enter(situation, actor, asked)
         )
@@ -61,7 +61,7 @@ class Absences:
         )
 
     async def cancel(self, actor: Actor, absence_id: str, confirmed: Collection[str] | None = None) -> Decision:
-        """Give the person their shifts back, and tell those who covered."""
+        """Give the person their shifts back, and notify those who covered."""
         return await self._change(
             "absence.cancelled", actor, confirmed, lambda situation: decisions.cancel(situation, actor, absence_id)
         )

@@ -14,7 +14,7 @@ _NAME = "on-call absences"
 
 
 class AnnouncedShift(Value):
-    """An uncovered shift that the absent person has been told about. `remind_at` is None once they were reminded."""
+    """An uncovered shift that the absent person was notified of. `remind_at` is None once they were reminded."""
 
     schedule: str
     start: UtcDatetime

@@ -135,7 +135,7 @@ class _ScheduleReader:
         return within(shifts, self.now, self.now + COMPARED_PERIOD)
 
     def _on_call(self, recipient: shapes.Reference) -> list[tuple[str, str]]:
-        """Return the IDs and names in a shift. An escalation stands for itself, so that the comparison shows it."""
+        """Return the IDs and names in a shift. An escalation is listed as itself, so that the comparison shows it."""
         if recipient.type == "team" and (team := self.account.teams.get(recipient.id)):
             return [(member.user.id, member.user.title) for member in team.members]
         return [] if recipient.type == "none" or not recipient.id else [(recipient.id, recipient.title)]
