@@ -15,13 +15,12 @@ SCORED = [system for system in map(systems.named, systems.names()) if may_diagno
 RECORDINGS = [(system.name, name) for system in SCORED for name, each in system.all_scenarios().items() if each.faults]
 SAMPLE = random.Random(1).sample(sorted(RECORDINGS), 2)
 KNOWN = {
-    ("filestore", "download-surge"): ["noise changes the cause"],
     ("magazine", "health-check-path"): ["noise changes the cause"],
     ("coldchain", "soon-after"): ["a right answer is withdrawn later"],
     ("registry", "runaway-poller"): ["more alerts from victims change the cause"],
     ("switchboard", "exporter-locked-out"): ["without metrics, db1 is blamed with confidence"],
 }
-"""The violations that remain. The first three make a right answer inconclusive, and the fourth corrects a wrong one.
+"""The violations that remain. The first two make a right answer inconclusive, and the third corrects a wrong one.
 
 In the last, an edit did cause the alert, and only the metrics show that it locked out nothing but the exporter.
 """
