@@ -12,6 +12,7 @@ from incident_commander.api import ApiServices, build_api
 from incident_commander.paging.channels.message import fitted
 from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.response.assignment import hand_over
+from incident_commander.response.responders import ResponderAsked, add_responder
 
 from ..api.acting import ACTING, authenticator
 from ..api.operations import MockedOperations
@@ -161,6 +162,14 @@ async def test_the_card_says_who_is_paged_next_and_when(shop):
     card = (await shop.client.get(link_of(shop, "ana"), headers={"Host": "localhost"})).text
     assert re.search(r"Escalates to ben at <time[^>]*>12:01&nbsp;UTC", card)
     assert "Escalates" not in (await shop.client.post(link_of(shop, "ana"))).text
+
+
+async def test_the_card_does_not_present_a_page_to_a_responder_as_the_next_step(shop):
+    await shop.fire("Errors")
+    incident = await shop.incident("Errors")
+    await add_responder(shop.database, shop.notifications.routing, incident.id, "ana", ResponderAsked(name="dba"))
+    card = (await shop.client.get(link_of(shop, "ana"), headers={"Host": "localhost"})).text
+    assert "Escalates to ben at" in card
 
 
 async def test_the_card_has_the_models_headline_as_the_messages_have_it(shop):

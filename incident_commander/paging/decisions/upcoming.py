@@ -29,7 +29,8 @@ async def upcoming_page(
 ) -> UpcomingPage | None:
     """Return the next page to anybody but `besides`, or None if there will be none. Raises UnknownIncident.
 
-    The prediction assumes that the pages that are still being sent are delivered now.
+    The prediction assumes that the pages that are still being sent are delivered now. It leaves out the pages to added
+    responders, because they are not steps of the escalation.
     """
     async with database.read(urgent=True) as unit:
         now = database.now()
@@ -41,7 +42,7 @@ async def upcoming_page(
     recipients = [each for each in everybody if each.name not in besides]
     for _ in range(MOST_STEPS):
         plan = page(incident, history, known, routing, silences, now, in_trial_mode=in_trial_mode)
-        due = {each.channel for each in plan.due}
+        due = {each.channel for each in plan.due if each.change != "responder"}
         paged = (each.name for each in recipients if due.intersection(each.channels))
         if names := tuple(paged):
             return UpcomingPage(names, now)
