@@ -6,7 +6,8 @@ import sys
 
 import pytest
 
-from incident_commander.paging.routes.reloading import Reloader
+from incident_commander.paging.routes.documents import routes_of
+from incident_commander.paging.routes.reloading import Reloader, changes_between
 from incident_commander.paging.routes.routing_file import load_routing
 
 from .team import PEOPLE, team
@@ -96,3 +97,21 @@ def test_the_text_behind_the_digests_is_the_same_in_every_worker(tmp_path):
     environment = os.environ | {"PYTHONHASHSEED": "random"}
     other = subprocess.run([sys.executable, "-c", script, file], env=environment, capture_output=True, text=True)
     assert other.stdout.strip() == repr(load_routing(file)), other.stderr
+
+
+@pytest.mark.parametrize(
+    ("after", "expected"),
+    [
+        (["new:ana", "shop:ana", "stock:ben"], "added: route 1; changed: route 3"),
+        (["stock:ana", "shop:ana"], "changed: route 1"),
+        (["stock:ben"], "changed: route 1; removed: route 2"),
+    ],
+)
+async def test_a_named_route_that_changes_its_place_is_not_reported_as_removed_and_added(tmp_path, after, expected):
+    def file_with(entries):
+        named = [{"name": name, "services": name, "notify": to} for name, to in (each.split(":") for each in entries)]
+        people = {name: {"notify": f"json://{name}.example"} for name in ("ana", "ben")}
+        return routes_of({"people": people, "routes": [*named, {"notify": "ana"}]})
+
+    async with team(tmp_path, TO_ANA) as shop:
+        assert changes_between(shop.database, file_with(["shop:ana", "stock:ana"]), file_with(after)) == expected

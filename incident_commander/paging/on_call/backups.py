@@ -114,12 +114,13 @@ def _sentences(findings: Iterable[_Finding], outlook: Outlook, route: Route) -> 
     """Return each distinct sentence once, with the first period to which it applies."""
     schedule = next((name for name in _names(outlook, route) if name in outlook.on_call.schedules), None)
     zone = outlook.on_call.zone(schedule) if schedule else ZoneInfo("UTC")
-    scope = f"For {people_text(route.notify)}, " if route.notify else ""
+    first_step = people_text(route.notify) if route.notify else ""
     sentences: dict[tuple[str, ...], str] = {}
     for text, group in groupby(findings, key=lambda each: each.text):
         if text and text not in sentences:
             own = list(group)
             end = own[-1].end if own[-1].end < outlook.end or not outlook.is_open else None
+            scope = f"For {first_step}, " if first_step and not text[0].startswith(f"{first_step} ") else ""
             sentences[text] = f"{scope}{text[0]} {period_text(own[0].start, end, zone, outlook.now)}{text[1]}"
     return list(sentences.values())
 

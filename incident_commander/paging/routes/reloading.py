@@ -167,6 +167,7 @@ def changes_between(database: Database, before: RoutingFile | None, after: Routi
     for first, second, size in SequenceMatcher(None, was, now).get_matching_blocks():
         for offset in range(1, size + 1):  # a route that only got another number has not changed
             del old[f"route {first + offset}"], new[f"route {second + offset}"]
+    old = _renumbered(old, _named_routes(before, old), _named_routes(after, new))
     return "" if old == new else _changes(old, new)
 
 
@@ -195,6 +196,21 @@ def _named_entries(database: Database, file: RoutingFile | None) -> dict[str, st
     for number, route in enumerate(file.routes if file else (), 1):
         entries[f"route {number}"] += route.name
     return entries
+
+
+def _named_routes(file: RoutingFile | None, entries: Mapping[str, str]) -> dict[str, str]:
+    """Return the key of each route in `entries` that has a name, by that name."""
+    keyed = ((each.name, f"route {number}") for number, each in enumerate(file.routes if file else (), 1))
+    return {name: key for name, key in keyed if name and key in entries}
+
+
+def _renumbered(old: Mapping[str, str], before: Mapping[str, str], after: Mapping[str, str]) -> dict[str, str]:
+    """Give each named route its new number, so that it counts as changed instead of as removed and added."""
+    moves = {key: after[name] for name, key in before.items() if after.get(name, key) != key}
+    staying = {key: digest for key, digest in old.items() if key not in moves}
+    if not staying.keys().isdisjoint(moves.values()):  # a removed route had that number, and must still be listed
+        return dict(old)
+    return staying | {new_key: f"{old[key]} moved" for key, new_key in moves.items()}
 
 
 def _changes(before: Mapping[str, str], now: Mapping[str, str]) -> str:
