@@ -57,13 +57,15 @@ def test_a_change_through_one_worker_applies_on_the_other_which_refuses_an_outda
         assert paged_for(f"Later{revision}") == [person]
         outdated = save(other, revision, "cleo")
         assert (outdated.status_code, outdated.json()["error"]["field"]) == (409, "revision")
+        saved.pop("warnings", None)  # only the response to the change says who would be paged about open incidents
         assert site.client.get(other.url + PATH).json() == saved
 
     with ThreadPoolExecutor() as pool:
         answers = list(pool.map(save, (leader, follower), (2, 2), ("ana", "cleo")))
     accepted, refused = sorted(answers, key=lambda answer: answer.status_code)
     assert (accepted.status_code, refused.status_code) == (200, 409)
-    assert [site.client.get(each.url + PATH).json() for each in site.workers] == [accepted.json()] * 2
+    stored = {key: value for key, value in accepted.json().items() if key != "warnings"}
+    assert [site.client.get(each.url + PATH).json() for each in site.workers] == [stored] * 2
 
     save(leader, 3, "ben").raise_for_status()
     leader.group.stop()
