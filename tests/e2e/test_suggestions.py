@@ -117,7 +117,7 @@ def test_a_suggestion_is_followed_live_and_its_action_runs_as_a_persons_order(in
     page.get_by_role("link", name="Investigate", exact=True).first.click()
     work = page.locator("#model-at-work")
     expect(work.get_by_role("log").locator("li")).to_contain_text(STEPS)
-    expect(page.locator("#board")).to_contain_text("request_rate")
+    expect(page.locator("#board")).to_contain_text("http_requests_total")  # the summary has arrived
     place = work.bounding_box()
     model.may_answer.set()
     expect(work.locator(".model-status")).to_contain_text("The model suggests a problem in orders")

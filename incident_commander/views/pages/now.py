@@ -274,7 +274,7 @@ def _needed(data: IncidentData) -> str:
     if incident.silenced_until and firing_count(data.counts):
         return "Check that the alerts stop firing. If the problem continues, reopen the incident."
     if incident.status == "escalated":
-        return "In a real incident, a person would take over from here."
+        return "In a real incident, a person would take over."
     return "No action is needed."
 
 
