@@ -36,7 +36,8 @@ EVERY_SERVICE = {
     "Q_BUSINESS_APP_ID": APPLICATION,
     "IC_AGENTCORE_MEMORY_ID": MEMORY,
 }
-SCENARIO, SEED = "memory_leak", 3
+SCENARIO, SEED = "memory_leak", 7
+"""A case whose cause is confirmed, so that no model investigates it."""
 UNCONFIRMED_SEED = 6
 """A case whose cause is not confirmed, so that a model investigates it."""
 ASKED_AT_THE_START = ("sts:", "bedrock:")
