@@ -12,7 +12,7 @@ from incident_commander.domain.telemetry import Incomplete, Suspect
 from ..running import ProcessGroup, free_port, require_program
 from ..telemetry.prometheus import test_discovery, test_metrics, test_model_queries, test_naming
 from ..telemetry.prometheus.exporters import Exporter, all_exporters, expected_of, steady_values
-from ..telemetry.prometheus.past import Past, read, remembering, source_at
+from ..telemetry.prometheus.past import EVERY, Past, read, remembering, source_at
 from .monitoring import READY_SECONDS
 
 pytestmark = [pytest.mark.loopback, pytest.mark.full]
@@ -33,6 +33,16 @@ def write(past: Past) -> None:
     test_model_queries.write(past, "queried")
 
 
+def keep_scraping(past: Past) -> None:
+    """Continue each target's `up` for half an hour.
+
+    If targets stop, the scrape interval that is estimated from VictoriaMetrics changes with the time of the test.
+    """
+    targets = {line.rsplit(" ", 2)[0] for line in past.lines if line.startswith("up{") and "heartbeat" not in line}
+    times = [past.end + number * EVERY for number in range(int(30 * 60 / EVERY))]
+    past.lines += [f"{target} 1 {at:.3f}" for target in sorted(targets) for at in times]
+
+
 @pytest.fixture(scope="module")
 def both(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Both]:
     folder, address = tmp_path_factory.mktemp("victoria"), f"127.0.0.1:{free_port()}"
@@ -44,6 +54,7 @@ def both(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Both]:
     ):
         for exporter in all_exporters():
             exporter.write(past)
+        keep_scraping(past)
         samples = [line.rpartition(" ") for line in past.lines]
         text = "".join(f"{sample} {float(at) * 1000:.0f}\n" for sample, _, at in samples)
         count = len({sample.rpartition(" ")[0] for sample, _, _ in samples})
