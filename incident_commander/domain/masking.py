@@ -12,7 +12,7 @@ from pydantic import JsonValue
 from .alert import DECLARED_SOURCE, Alert
 from .base import JsonObject
 from .event import EventKind
-from .texts.redaction import Substitute, is_identifier, redact, redact_field, redact_secrets
+from .texts.redaction import Substitute, is_identifier, redact, redact_field, redact_secrets, restore
 
 Identify = Callable[[str], str]
 """Returns eight hex digits that stand for a value, and from which it cannot be guessed."""
@@ -21,6 +21,8 @@ PLACEHOLDER_START = "[hidden-"
 ORIGINALS = "originals"
 """The field that paging's copy of an alert's event gets for the values of its placeholders. It is never stored."""
 _ALERT_TEXTS = ("name", "service", "generator_url", "namespace", "environment")
+_ROUTED_FIELDS = ("alert", "name", "service", "scope")
+"""The fields of an alert's event that routes and silences match."""
 _VERBATIM_FIELDS = frozenset(("signature", "public_key", "arguments"))
 """The fields that the product writes and must read back exactly. An action's `arguments` are sent to real systems."""
 _KINDS_OF_SETTINGS = ("access.", "settings.", "routes.", "silence.", "override.", "absence.", "incidents.archived")
@@ -56,6 +58,8 @@ def mask_payload(kind: EventKind, payload: JsonObject, identify: Identify) -> tu
             masked[name] = value | _mask_alert_fields(value, substitute) | _mask_place(value, substitute)
         elif name in ("name", "service", "title") and isinstance(value, str):
             masked[name] = redact(value, substitute)
+        elif name == "scope" and isinstance(value, dict):
+            masked[name] = {place: redact(str(text), substitute) for place, text in value.items()}
         else:
             masked[name] = mask_json(value, name)
     return masked, originals
@@ -73,6 +77,18 @@ def mask_json(value: JsonValue, name: str = "") -> JsonValue:
             key: item if is_action and key in _VERBATIM_FIELDS else mask_json(item, key) for key, item in value.items()
         }
     return value
+
+
+def restore_payload(payload: JsonObject, originals: Mapping[str, str]) -> JsonObject:
+    """Return the payload of an alert's event with the values that routes match. `mask_payload` masks them again."""
+    return payload | {name: restore_json(payload[name], originals) for name in _ROUTED_FIELDS if name in payload}
+
+
+def restore_json(value: JsonValue, originals: Mapping[str, str]) -> JsonValue:
+    """Return a document with its placeholders replaced by their values."""
+    if isinstance(value, dict):
+        return {restore(name, originals): restore_json(item, originals) for name, item in value.items()}
+    return restore(value, originals) if isinstance(value, str) else value
 
 
 def _mask_alert_fields(alert: Mapping[str, Any], substitute: Substitute) -> dict[str, Any]:

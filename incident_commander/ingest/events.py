@@ -98,7 +98,7 @@ class AlertEvents:
             payload["changes"] = list(changes)
         if whole:
             payload["alert"] = alert.model_dump(mode="json")
-        self.append(alert_key(incident_id, kind, alert, doors), kind, incident_id, payload)
+        self.append(alert_key(incident_id, kind, alert, doors), kind, incident_id, payload, originals=alert.originals)
 
     def declared(self, incident_id: IncidentId, alert: Alert, doors: tuple[EndpointReport, ...]) -> None:
         """Record who declared an incident, given the alert that represents their declaration."""
@@ -132,9 +132,16 @@ class AlertEvents:
         self.append(f"{incident_id}/sender.silent/{since.isoformat()}", "sender.silent", incident_id, payload)
 
     def append(
-        self, key: str, kind: EventKind, incident_id: IncidentId, payload: JsonObject, actor: str = "ingest"
+        self,
+        key: str,
+        kind: EventKind,
+        incident_id: IncidentId,
+        payload: JsonObject,
+        actor: str = "ingest",
+        *,
+        originals: Mapping[str, str] | None = None,
     ) -> None:
-        """Append an event of any kind, timestamped with the incident's clock."""
+        """Append an event of any kind, timestamped with the incident's clock. `originals` are those of its alert."""
         event = NewEvent(
             key=key,
             incident_id=incident_id,
@@ -146,7 +153,7 @@ class AlertEvents:
         )
         # Validating the payload would take a tenth of an alert's time, and the ledger refuses what is not JSON.
         event.payload.update(payload)
-        self._unit.ledger.queue(event)
+        self._unit.ledger.queue(event, originals)
 
 
 def alert_key(incident_id: IncidentId, kind: EventKind, alert: Alert, doors: tuple[EndpointReport, ...]) -> str:

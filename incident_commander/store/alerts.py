@@ -224,9 +224,10 @@ class Alerts:
         if not self._unsaved:
             return
         (unsaved, self._unsaved), (reworded, self._reworded) = (self._unsaved, {}), (self._reworded, set())
-        new = [_row(stored) for key, stored in unsaved.items() if key not in self._stored]
-        changed = [_row(stored) for key, stored in unsaved.items() if key in self._stored]
-        await self._masked.store(stored.alert for stored in unsaved.values())
+        alerts = [stored.alert for stored in unsaved.values()]
+        documents = dict(zip(unsaved, await self._masked.store(alerts), strict=True))
+        new = [_row(stored, documents[key]) for key, stored in unsaved.items() if key not in self._stored]
+        changed = [_row(stored, documents[key]) for key, stored in unsaved.items() if key in self._stored]
         if new:
             await insert_all(self._session, _TABLE, new)
         if changed:
@@ -399,7 +400,7 @@ def _in_incidents(alerts: Iterable[StoredAlert]) -> list[tuple[IncidentId, Alert
     return [(each.incident_id, each.alert) for each in alerts if each.incident_id is not None]
 
 
-def _row(stored: StoredAlert) -> dict[str, object]:
+def _row(stored: StoredAlert, document: str) -> dict[str, object]:
     alert = stored.alert
     fires = alert.status == "firing"
     return {
@@ -410,7 +411,7 @@ def _row(stored: StoredAlert) -> dict[str, object]:
         "status": alert.status,
         "starts_at": alert.starts_at,
         "ends_at": alert.ends_at,
-        "document": alert.model_dump_json(),
+        "document": document,
         "doors": _reports_json(stored.doors),
         "expires_at": alert.expires_at if fires else None,
         "likeness": alert.recognition.likeness or None if fires and alert.recognition else None,

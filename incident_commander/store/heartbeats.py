@@ -47,8 +47,7 @@ class Heartbeats(Repository):
         return None if row is None else (await self._read([row]))[0]
 
     async def save(self, heartbeat: Heartbeat) -> None:
-        alert = self._masked.mask(heartbeat.alert)
-        await self._masked.store([alert])
+        (document,) = await self._masked.store([self._masked.mask(heartbeat.alert)])
         row = HeartbeatRow(
             fingerprint=heartbeat.alert.fingerprint,
             received=heartbeat.received,
@@ -56,7 +55,7 @@ class Heartbeats(Repository):
             last_at=heartbeat.last_at,
             longest_pause_seconds=heartbeat.longest_pause.total_seconds(),
             missing=heartbeat.missing,
-            document=alert.model_dump_json(),
+            document=document,
         )
         await self._session.merge(row)
         await self._session.flush()

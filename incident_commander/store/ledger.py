@@ -36,7 +36,7 @@ from ..domain.concealment import conceal_events
 from ..domain.event import ALERT_EVENTS, Event, EventKind, NewEvent
 from ..domain.incident import FIX_PREFIX
 from ..domain.manual import Order
-from ..domain.masking import mask_payload
+from ..domain.masking import mask_payload, restore_payload
 from .chain import (
     GENESIS,
     Archived,
@@ -53,6 +53,7 @@ from .chain import (
     sealed_text,
 )
 from .dialect import insert_all, integrity_problem
+from .earlier_workers import has_earlier_worker
 from .incident_list import of_services
 from .ledger_key import LedgerKey
 from .repository import is_for_limited_reader
@@ -145,6 +146,7 @@ class Ledger:
         self._signed_at_start: SignedHead | None = None
         self._was_empty = False
         self._queued: list[NewEvent] = []
+        self._originals: dict[str, Mapping[str, str]] = {}
 
     async def append(self, event: NewEvent) -> Event:
         """Append an event, or return the stored one with the same key and content.
@@ -173,11 +175,17 @@ class Ledger:
         """
         return (await self._append_now([event], ("incident_id", "kind")))[0]
 
-    def queue(self, event: NewEvent) -> None:
+    def queue(self, event: NewEvent, originals: Mapping[str, str] | None = None) -> None:
         """Queue an event, to be appended in bulk before the next read or append, or at the commit.
 
         Any error that `append` would raise is raised at that point, and fails the whole transaction.
+
+        Args:
+            originals: The masked values of the event's alert. They are stored in the event only while a worker of an
+                earlier version runs, which needs them to route the alert.
         """
+        if originals:
+            self._originals[event.key] = originals
         # An alert was masked when it arrived, and a storm has no time to search it again.
         self._queued.append(event if "alert" in event.payload else _mask(event, self._key))
         self._touch(event.incident_id)
@@ -185,7 +193,7 @@ class Ledger:
     async def flush(self) -> None:
         if self._queued:
             await self._append(self._queued, _SAME)
-            self._queued = []
+            self._queued, self._originals = [], {}
 
     async def get(self, key: str) -> Event | None:
         """Return the event with that key, or None if there is none."""
@@ -385,13 +393,15 @@ class Ledger:
             compared: The fields that must match if a stored event has the same key.
         """
         known = await self._with_keys([event.key for event in new])
+        originals = self._originals if self._originals and await has_earlier_worker(self._session) else {}
         head = self._head
         rows: dict[str, StoredFields] = {}
         for event in new:
-            stored = read_fields(rows[event.key]) if event.key in rows else known.get(event.key)
+            stored = _mask(read_fields(rows[event.key]), self._key) if event.key in rows else known.get(event.key)
             if stored is None:
                 events, last_hash = head or await self.signed_head()
-                fields = rows[event.key] = chained_fields(event, events + 1, self._now(), last_hash)
+                written = _restore(event, originals.get(event.key))
+                fields = rows[event.key] = chained_fields(written, events + 1, self._now(), last_hash)
                 head = events + 1, Digest(str(fields["hash"]))
                 self._touch(event.incident_id)
             elif differing := [name for name in compared if getattr(stored, name) != getattr(event, name)]:
@@ -544,8 +554,12 @@ def _event(masking_key: LedgerKey | None, *values: object) -> Event:
 
 
 def _mask(event: AnyEvent, key: LedgerKey) -> AnyEvent:
-    """Mask an event. New events are masked before they are hashed, so only those of earlier versions can change."""
+    """Mask an event. Only those that were stored by or for an earlier version were not masked before their hashing."""
     return event.updated({"payload": mask_payload(event.kind, event.payload, key.identify)[0]})
+
+
+def _restore(event: NewEvent, originals: Mapping[str, str] | None) -> NewEvent:
+    return event.updated({"payload": restore_payload(event.payload, originals)}) if originals else event
 
 
 def _fields(row: Mapping[str, object] | RowMapping) -> dict[str, object]:

@@ -7,14 +7,16 @@ from itertools import compress, islice
 
 from cryptography.fernet import InvalidToken
 from pydantic import TypeAdapter
+from pydantic_core import to_json
 from sqlalchemy import delete, select
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ..domain.alert import Alert
 from ..domain.base import Fingerprint, JsonObject, Value
 from ..domain.event import EventKind
-from ..domain.masking import PLACEHOLDER_START, mask_alert, mask_payload
+from ..domain.masking import PLACEHOLDER_START, mask_alert, mask_payload, restore_json
 from .dialect import insert_all
+from .earlier_workers import has_earlier_worker
 from .ledger_key import LedgerKey
 from .tables import ValueRow
 
@@ -52,8 +54,17 @@ class MaskedValues:
         """Read a stored alert, and mask it, because an earlier version may have stored it."""
         return _parse(document, self._key)
 
-    async def store(self, alerts: Iterable[Alert]) -> None:
-        """Store the `originals` of masked alerts."""
+    async def store(self, alerts: Sequence[Alert]) -> list[str]:
+        """Store the `originals` of masked alerts, and return the document to store for each alert.
+
+        While a worker of an earlier version runs, the documents are as that version stores them, which is unmasked.
+        """
+        await self._store_originals(alerts)
+        if any(alert.originals for alert in alerts) and await has_earlier_worker(self._session):
+            return [to_json(restore_json(alert.model_dump(mode="json"), alert.originals)).decode() for alert in alerts]
+        return [alert.model_dump_json() for alert in alerts]
+
+    async def _store_originals(self, alerts: Iterable[Alert]) -> None:
         current = {alert.fingerprint: alert.originals for alert in alerts if alert.originals}
         stored = await self.originals_of(current)
         rows = []

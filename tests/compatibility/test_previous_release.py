@@ -27,6 +27,13 @@ notify = "json://127.0.0.1:{ana}"
 [people.ben]
 notify = "json://127.0.0.1:{ben}"
 
+[people.cho]
+notify = "json://127.0.0.1:{cho}"
+
+[[routes]]
+matchers = ['owner="billing@example.com"']
+notify = "cho"
+
 [[routes]]
 notify = "ana"
 then = ["ben"]
@@ -47,17 +54,17 @@ def previous(tmp_path_factory):
 
 
 class Team:
-    """An installation whose route pages Ana, and then Ben."""
+    """An installation whose route pages Ana, and then Ben. Cho is paged for the alerts of one owner."""
 
     def __init__(self, site):
-        self.site, self.inboxes = site, {"ana": [], "ben": []}
+        self.site, self.inboxes = site, {"ana": [], "ben": [], "cho": []}
         ports = {name: site.stack.enter_context(receiver(inbox)) for name, inbox in self.inboxes.items()}
         (site.folder / "routes.toml").write_text(ROUTES.format(**ports))
         del site.settings["IC_NOTIFY_URLS"]
         site.settings["IC_NOTIFY_FILE"] = str(site.folder / "routes.toml")
 
-    def fire(self, worker, name):
-        labels = {"alertname": name, "service": name, "env": name, "severity": "critical"}
+    def fire(self, worker, name, **more):
+        labels = {"alertname": name, "service": name, "env": name, "severity": "critical", **more}
         alert = {"labels": labels, "annotations": {"summary": f"{name} cannot use postgres://app:s3cr3t-pw@db"}}
         self.site.client.post(f"{worker.url}/api/v2/alerts", json=[alert]).raise_for_status()
 
@@ -100,10 +107,21 @@ def test_a_running_worker_of_the_previous_release_keeps_paging_during_a_rolling_
     timeline = f"/api/incidents/{team.incidents_of(new)['throughnew']}/timeline"
     wait_until(lambda: "diagnosis.made" in site.client.get(new.url + timeline).text, 120, "a diagnosis")
     team.fire(new, "lastmoment")
+    if database == "postgresql":
+        team.fire(new, "ownedfirst", owner="billing@example.com")
+        team.wait_for_page("cho", "ownedfirst")
+        assert b"billing@example.com" not in b"".join(team.inboxes["cho"])
     new.group.kill()
 
     team.fire(old, "afterwards")
     team.wait_for_page("ana", "afterwards")
+    if database == "postgresql":  # The old worker now leads, and routes what a new one receives.
+        follower = site.start()
+        team.fire(follower, "ownedlater", owner="billing@example.com")
+        team.wait_for_page("cho", "ownedlater")
+        shown = f"{follower.url}/api/incidents/{team.incidents_of(follower)['ownedlater']}/timeline"
+        assert "billing@example.com" not in site.client.get(shown).raise_for_status().text
+        assert b"owned" not in b"".join(team.inboxes["ana"])
     for name in ("throughold", "throughnew", "lastmoment", "afterwards"):
         team.wait_for_page("ben", name)
     for incident in team.incidents_of(old).values():

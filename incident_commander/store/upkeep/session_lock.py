@@ -9,6 +9,7 @@ from psycopg import AsyncConnection
 from psycopg.conninfo import make_conninfo
 
 from ..dialect import ABANDONED_MS
+from ..earlier_workers import LEADER_LOCK
 from ..url import blocking_url
 
 PING_SECONDS = 2.0
@@ -18,7 +19,8 @@ ANSWER_SECONDS = 8.0
 This is well below the time after which PostgreSQL would end the session and release the lock.
 """
 
-_LOCK = 0x1C0DF
+_TRY_LOCK, _PING = "SELECT pg_try_advisory_lock(%s) AS is_leader", "SELECT 1 AS is_alive"
+"""The column names tell these statements from those of version 0.5, which `has_earlier_worker` looks for."""
 _END_WHEN_SILENT = "SELECT set_config(name, %s, false) FROM pg_settings WHERE name = 'idle_session_timeout'"
 
 
@@ -35,14 +37,14 @@ class SessionLock:
         if self._connection is None:
             self._connection = await AsyncConnection.connect(self._address, autocommit=True)
             await self._ask(_END_WHEN_SILENT, str(ABANDONED_MS))
-        return await self._ask("SELECT pg_try_advisory_lock(%s)", _LOCK) == (True,)
+        return await self._ask(_TRY_LOCK, LEADER_LOCK) == (True,)
 
     async def hold(self) -> None:
         while True:
             # Nothing is sent here, but unlike a sleep this raises as soon as the connection ends.
             async for _ in self._connected().notifies(timeout=PING_SECONDS):
                 pass
-            await self._ask("SELECT 1")
+            await self._ask(_PING)
 
     async def release(self) -> None:
         connection, self._connection = self._connection, None
