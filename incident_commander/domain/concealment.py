@@ -6,7 +6,7 @@ Fields keep their types, and a changed event no longer matches its hash.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import TypeVar
@@ -18,6 +18,7 @@ from .base import JsonObject
 from .event import INSTALLATION, Event
 from .incident import Incident
 from .log_access import LogAccess, current_log_access, may_read_logs_of
+from .masking import walk_texts
 from .memory import Memory
 from .model_text import conceal_model_text
 from .risk import Risk
@@ -37,6 +38,8 @@ _CONCLUDING_RULE = "fails_by_itself"
 """The evidence rule that states a conclusion from the logs, and none of their words."""
 _MAX_OPENING_WORDS = 6
 """The number of words by which a finding is recognised where it is repeated, also if it was shortened there."""
+_MAX_OPENING_CHARACTERS = 40
+"""The same for a quotation."""
 _BETWEEN_WORDS = r"(?:&(?:amp|lt|gt);|[\W_])++"
 """What may separate two words, also after a text was escaped for Markdown."""
 
@@ -87,6 +90,20 @@ def conceal(value: M) -> M:
     whole = value.model_dump(mode="json")
     shown = _conceal_json(whole, None, _collect_findings(whole), in_plans=True)
     return value if shown == whole else value.model_validate(shown)
+
+
+def conceal_repeated_findings(texts: Iterable[str], diagnoses: Sequence[Event]) -> list[str]:
+    """Return finished texts without what they repeat of the hidden findings. Other quotations, as of alerts, stay."""
+    hidden = _collect_openings(diagnoses) - _collect_openings(conceal_events(diagnoses))
+    findings = _merge_findings(map(_read_diagnosis, diagnoses))
+
+    def is_readable(quotation: Quotation) -> bool:
+        if quotation.names_source:
+            return _is_readable(quotation, None)
+        opening = _read_opening(quotation)
+        return not any(whole.startswith(opening) for whole in hidden)
+
+    return [_hide_findings(text, findings, is_readable) for text in texts]
 
 
 def conceal_risk(risk: R) -> R:
@@ -157,9 +174,12 @@ def _conceal_json(value: JsonValue, owner: str | None, findings: _Findings, *, i
 def _conceal_text(text: str, owner: str | None, findings: _Findings) -> str:
     if " " not in text:
         return text
+    return _hide_findings(text, findings, partial(_is_readable, owner=owner, known=findings.readable))
+
+
+def _hide_findings(text: str, findings: _Findings, is_readable: Callable[[Quotation], bool]) -> str:
     for opening in findings.unquoted:
         text = re.sub(f"{opening}.*", HIDDEN, text, flags=re.IGNORECASE)
-    is_readable = partial(_is_readable, owner=owner, known=findings.readable)
     return "\n".join(hide_quotations(line, is_readable) for line in text.split("\n"))
 
 
@@ -173,6 +193,16 @@ def _is_readable(quotation: Quotation, owner: str | None, known: frozenset[str] 
         return False
     # The evidence about one service may describe another.
     return quotation.is_of_commit or quotation.follows_name(owner.lower())
+
+
+def _collect_openings(events: Iterable[Event]) -> set[str]:
+    lines = (line for event in events for text in walk_texts(event.payload) for line in text.split("\n"))
+    return {_read_opening(quotation) for line in lines for quotation in find_quotations(line)}
+
+
+def _read_opening(quotation: Quotation) -> str:
+    """Return the start of a quotation, up to the point at which it may have been shortened."""
+    return quotation.text[:_MAX_OPENING_CHARACTERS].partition("…")[0]
 
 
 def _find_owner(fields: JsonObject) -> str | None:

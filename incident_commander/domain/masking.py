@@ -4,7 +4,7 @@ An alert's placeholders contain a keyed digest of their value, as in `[hidden-1a
 in a masked value therefore still differ, and two that share one are still related.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from pydantic import JsonValue
@@ -77,6 +77,15 @@ def mask_json(value: JsonValue, name: str = "") -> JsonValue:
             key: item if is_action and key in _VERBATIM_FIELDS else mask_json(item, key) for key, item in value.items()
         }
     return value
+
+
+def walk_texts(value: JsonValue) -> Iterator[str]:
+    """Yield the texts in a document."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict | list):
+        for part in value.values() if isinstance(value, dict) else value:
+            yield from walk_texts(part)
 
 
 def restore_payload(payload: JsonObject, originals: Mapping[str, str]) -> JsonObject:

@@ -12,17 +12,17 @@ LEADER_LOCK = 0x1C0DF
 
 _HAS_EARLIER_WORKER = text(
     """
+    WITH held AS (SELECT pid, objid::bigint = :lock AS is_leader FROM pg_locks WHERE locktype = 'advisory' AND granted)
     SELECT EXISTS (
         SELECT FROM pg_stat_activity
         WHERE datname = current_database() AND (
-            query = 'SELECT pg_try_advisory_lock($1)'
-            OR query = 'SELECT 1' AND pid IN (
-                SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted AND objid::bigint = :lock
-            )
+            query = 'SELECT pg_try_advisory_lock($1)' AND pid NOT IN (SELECT pid FROM held WHERE NOT is_leader)
+            OR query = 'SELECT 1' AND pid IN (SELECT pid FROM held WHERE is_leader)
         )
     )
     """
 ).bindparams(lock=LEADER_LOCK)
+"""Finds a follower or a leader of version 0.5. The workflow engine takes another lock with the same statement."""
 
 
 async def has_earlier_worker(session: AsyncSession) -> bool:

@@ -13,6 +13,7 @@ from datetime import datetime
 from functools import lru_cache
 from typing import TypeVar, get_args
 
+from cachetools import LRUCache, cached
 from pydantic import BaseModel, ConfigDict, ValidationError
 from sqlalchemy import (
     BindParameter,
@@ -33,10 +34,11 @@ from sqlmodel import col
 
 from ..domain.base import Digest, IncidentId, utc_now
 from ..domain.concealment import conceal_events
-from ..domain.event import ALERT_EVENTS, Event, EventKind, NewEvent
+from ..domain.event import ALERT_EVENTS, INSTALLATION, Event, EventKind, NewEvent
 from ..domain.incident import FIX_PREFIX
 from ..domain.manual import Order
 from ..domain.masking import mask_payload, restore_payload
+from ..domain.outside_contacts import find_outside_contacts, find_responders, mask_contacts, may_repeat_contacts
 from .chain import (
     GENESIS,
     Archived,
@@ -280,6 +282,15 @@ class Ledger:
         query = select(func.max(EventRow.sequence)).where(col(EventRow.kind).in_(kinds))
         return (await self._session.execute(query)).scalar_one() or 0
 
+    async def outside_contacts(self, incident_id: IncidentId) -> frozenset[str]:
+        """Return the values that an earlier version stored unmasked from an incident's alerts and logs.
+
+        The contact details of its responders are left out.
+        """
+        events = _valid((await self._session.execute(_OF_INCIDENT, {"incident": incident_id})).all(), None)
+        outside = frozenset(value for event in events for value in _find_outside_contacts(event, self._key))
+        return outside and outside - find_responders(events)
+
     async def archives(self) -> tuple[Archived, ...]:
         """Return the archive files that the ledger records.
 
@@ -420,8 +431,8 @@ class Ledger:
     async def _with_keys(self, keys: Sequence[str]) -> dict[str, Event]:
         found: dict[str, Event] = {}
         for start in range(0, len(keys), _BATCH):
-            these = {"keys": keys[start : start + _BATCH]}
-            found |= {event.key: event for event in await self._read(_WITH_KEYS, these)}
+            rows = await self._session.execute(_WITH_KEYS, {"keys": keys[start : start + _BATCH]})
+            found |= {event.key: event for event in _valid(rows.all(), self._key)}
         return found
 
     async def signed_head(self) -> tuple[int, Digest]:
@@ -492,8 +503,19 @@ class Ledger:
         *,
         in_plans: bool = False,
     ) -> tuple[Event, ...]:
-        events = _valid((await self._session.execute(query, parameters)).all(), self._key)
+        events = await self._mask_contacts(_valid((await self._session.execute(query, parameters)).all(), self._key))
         return await self._conceal(events, in_plans) if events and is_for_limited_reader(self._session) else events
+
+    async def _mask_contacts(self, events: tuple[Event, ...]) -> tuple[Event, ...]:
+        """Mask the contact details that the texts of an earlier version repeat from alerts and logs."""
+        incidents = {event.incident_id for event in events if _may_repeat_contacts(event)} - {INSTALLATION}
+        outside = {incident_id: await self.outside_contacts(incident_id) for incident_id in incidents}
+        return tuple(
+            event.updated({"payload": mask_contacts(event.payload, contacts)})
+            if (contacts := outside.get(event.incident_id)) and _may_repeat_contacts(event)
+            else event
+            for event in events
+        )
 
     async def _conceal(self, events: Sequence[Event], in_plans: bool) -> tuple[Event, ...]:
         """Hide what the current reader may not see of real incidents. Simulated data is for everybody."""
@@ -501,7 +523,8 @@ class Ledger:
         simulated = set(await self._session.scalars(_SIMULATED, {"incidents": list(ids)}))
         real = [event for event in events if event.incident_id not in simulated]
         diagnoses = await self._session.execute(_DIAGNOSES, {"incidents": list(ids - simulated)}) if in_plans else None
-        shown = iter(conceal_events(real, _valid(diagnoses.all(), self._key) if diagnoses else (), in_plans=in_plans))
+        further = await self._mask_contacts(_valid(diagnoses.all(), self._key)) if diagnoses else ()
+        shown = iter(conceal_events(real, further, in_plans=in_plans))
         return tuple(event if event.incident_id in simulated else next(shown) for event in events)
 
 
@@ -556,6 +579,16 @@ def _event(masking_key: LedgerKey | None, *values: object) -> Event:
 def _mask(event: AnyEvent, key: LedgerKey) -> AnyEvent:
     """Mask an event. Only those that were stored by or for an earlier version were not masked before their hashing."""
     return event.updated({"payload": mask_payload(event.kind, event.payload, key.identify)[0]})
+
+
+@cached(LRUCache(8192), key=lambda event: event.hash)
+def _may_repeat_contacts(event: Event) -> bool:
+    return may_repeat_contacts(event)
+
+
+@cached(LRUCache(8192), key=lambda event, _key: event.hash)
+def _find_outside_contacts(event: Event, key: LedgerKey) -> frozenset[str]:
+    return find_outside_contacts(event, key.identify)
 
 
 def _restore(event: NewEvent, originals: Mapping[str, str] | None) -> NewEvent:

@@ -5,7 +5,7 @@ It is applied where text enters the server, and to what earlier versions stored.
 
 import re
 from bisect import bisect_left
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Annotated, NamedTuple
 
@@ -51,6 +51,22 @@ def redact(text: str, substitute: Substitute = _hide) -> str:
 def redact_secrets(text: str, substitute: Substitute = _hide) -> str:
     """Mask a text like `redact`, but keep email addresses and phone numbers, by which responders name each other."""
     return _replace(text, substitute, hides_contacts=False)
+
+
+def find_contacts(text: str) -> set[str]:
+    """Return the email addresses and phone numbers in a text."""
+    return {text[found.start : found.end] for found in _find_contacts(text)}
+
+
+def redact_contacts(text: str, contacts: Container[str]) -> str:
+    """Mask only these email addresses and phone numbers."""
+    parts: list[str] = []
+    position = 0
+    for start, end, _kind in sorted(_find_contacts(text)):
+        if start >= position and text[start:end] in contacts:
+            parts += text[position:start], HIDDEN
+            position = end
+    return "".join(parts) + text[position:]
 
 
 def redact_field(name: str, value: str, substitute: Substitute = _hide) -> str:
@@ -165,6 +181,12 @@ _HINTS = {
     hides_contacts: [(hint, index) for index, shape in enumerate(shapes) for hint in shape.hints]
     for hides_contacts, shapes in ((False, SECRET_SHAPES), (True, _SHAPES))
 }
+
+
+def _find_contacts(text: str) -> Iterator[_Found]:
+    for shape in CONTACT_SHAPES:
+        if any(hint in text for hint in shape.hints):
+            yield from _find_shape(shape, text, 0, len(text))
 
 
 def _find_shape(shape: Shape, text: str, start: int, end: int) -> list[_Found]:

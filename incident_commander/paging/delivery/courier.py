@@ -30,6 +30,7 @@ from ..trial_mode.queued import is_held, withdraw_held
 from .attempts import FIRST_RETRY, is_dealt_with, note_pages, note_repeating, record_attempt, withdraw
 from .backlog import Backlog
 from .batch import MOST_TOGETHER, Waiting, fitting, list_batch, message_of, pager_batches, parts_of, urgent_batch
+from .earlier_messages import conceal_batch
 from .pacing import Pace
 from .publishing import publish
 
@@ -203,6 +204,7 @@ class Courier:
         """Send as much of a batch as fits into a single message, and store the result. The rest stays due."""
         if await self._withdraw_stale(channel, batch, waiting):
             return
+        batch = await conceal_batch(self._database, batch, self._routing.directory.find_log_access(channel.person))
         pace, began_at = self._paces[channel], self._database.now()
         acknowledge = partial(self._links.link, person=channel.person, now=began_at) if channel.person else None
         write = partial(message_of, ops=self._ops, acknowledge=acknowledge, fits=channel.fits)
