@@ -10,8 +10,9 @@ from .executions import Executions
 from .grouping_decisions import GroupingDecision, GroupingDecisions, Relation
 from .heartbeats import Heartbeat, Heartbeats
 from .incidents import Incidents, UnknownIncident
-from .ledger import KeyReused, Ledger, LedgerBroken, LedgerReport
+from .ledger import KeyReused, Ledger, LedgerBroken
 from .ledger_key import LedgerKeyUnusable
+from .ledger_verification import LedgerReport
 from .migrations import migrate
 from .outbox import Outbox
 from .outcomes import Outcomes

@@ -37,8 +37,9 @@ from .grouping_decisions import GroupingDecisions
 from .heartbeats import Heartbeats
 from .incident_list import IncidentList
 from .incidents import Incidents
-from .ledger import Ledger, LedgerBroken, LedgerReport
+from .ledger import Ledger, LedgerBroken
 from .ledger_key import LedgerKey, LedgerKeyUnusable
+from .ledger_verification import LedgerReport
 from .masked_values import MaskedValues
 from .milestones import Milestones
 from .outbox import Outbox

@@ -6,7 +6,6 @@ were removed from the end. If the whole database is replaced with an old copy, o
 detect that.
 """
 
-import asyncio
 import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import datetime
@@ -14,11 +13,10 @@ from functools import lru_cache
 from typing import TypeVar, get_args
 
 from cachetools import LRUCache, cached
-from pydantic import BaseModel, ConfigDict, ValidationError
+from pydantic import ValidationError
 from sqlalchemy import (
     BindParameter,
     CompoundSelect,
-    RowMapping,
     Select,
     bindparam,
     exists,
@@ -28,7 +26,6 @@ from sqlalchemy import (
     union_all,
     update,
 )
-from sqlalchemy.exc import DatabaseError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlmodel import col
 
@@ -43,40 +40,36 @@ from .chain import (
     GENESIS,
     Archived,
     BrokenEvent,
-    Gap,
     SignedHead,
     StoredFields,
     appended,
     chained_fields,
-    event_hash,
-    from_fields,
     head_text,
     read_fields,
     sealed_text,
 )
-from .dialect import insert_all, integrity_problem
+from .dialect import insert_all
 from .earlier_workers import has_earlier_worker
 from .incident_list import of_services
 from .ledger_key import LedgerKey
+from .ledger_verification import HEAD_ID, SIGNED_HEAD, LedgerReport, check_head, read_signed_head, verify_ledger
 from .repository import is_for_limited_reader
 from .search.writing import add_notes
 from .tables import EventRow, IncidentRow
 
 AnyEvent = TypeVar("AnyEvent", bound=NewEvent)
 
-_HEAD = 1
 _TABLE = EventRow.metadata.tables["ledger_events"]
 _FIELDS = tuple(Event.model_fields)
 _COLUMNS = tuple(_TABLE.c[name] for name in (*_FIELDS, "seal"))
 _WITH_KEYS = select(*_COLUMNS).where(_TABLE.c.key.in_(bindparam("keys", expanding=True)))
 _HEAD_TABLE = EventRow.metadata.tables["ledger_head"]
-_SIGNED = select(*(_HEAD_TABLE.c[name] for name in SignedHead._fields)).where(_HEAD_TABLE.c.id == _HEAD)
-_SIGN_FIRST = insert(_HEAD_TABLE).values(id=_HEAD)
-_SIGN = update(_HEAD_TABLE).where(_HEAD_TABLE.c.id == _HEAD)
+_SIGN_FIRST = insert(_HEAD_TABLE).values(id=HEAD_ID)
+_SIGN = update(_HEAD_TABLE).where(_HEAD_TABLE.c.id == HEAD_ID)
 _LAST = select(_TABLE.c.sequence, _TABLE.c.hash).order_by(_TABLE.c.sequence.desc()).limit(1)
 _NEWEST = _LAST.subquery()
-_LAST_AND_SIGNED = select(*_NEWEST.c, *_SIGNED.selected_columns).outerjoin_from(
-    _NEWEST, _HEAD_TABLE, _HEAD_TABLE.c.id == _HEAD
+_LAST_AND_SIGNED = select(*_NEWEST.c, *SIGNED_HEAD.selected_columns).outerjoin_from(
+    _NEWEST, _HEAD_TABLE, _HEAD_TABLE.c.id == HEAD_ID
 )
 _NUMBERS = select(_TABLE.c.sequence).where(_TABLE.c.incident_id == bindparam("incident"))
 _ALERT_EVENTS_KEPT = 100
@@ -97,7 +90,7 @@ _SAME = ("incident_id", "kind", "actor", "clock", "payload")
 """The fields that must match when an event has the same key as a stored one."""
 _log = logging.getLogger(__name__)
 _BATCH = 500
-"""The number of events to read at a time. A thread verifies this many in about 100 ms."""
+"""The number of keys to look up at a time."""
 
 
 class KeyReused(Exception):
@@ -109,24 +102,6 @@ class LedgerBroken(Exception):
 
     Run `ledger verify` for details.
     """
-
-
-class LedgerReport(BaseModel):
-    """The result of verifying the ledger.
-
-    Attributes:
-        events: How many events there are, including archived ones.
-        first_bad: The sequence number of the first invalid or missing event. It is None if all events are valid, even
-            if the signed head is wrong.
-        reason: What is wrong, or empty if nothing is.
-    """
-
-    model_config = ConfigDict(frozen=True)
-
-    valid: bool
-    events: int
-    first_bad: int | None = None
-    reason: str = ""
 
 
 class Ledger:
@@ -310,43 +285,7 @@ class Ledger:
         Invalid rows are reported in the result and raise no error.
         """
         await self.flush()
-        previous = GENESIS
-        verified = 0
-        try:
-            # The events that declare gaps are checked below, like all others.
-            gaps = {gap.first: gap for archived in await self.archives() for gap in archived.gaps}
-            while True:
-                query = (
-                    select(*_COLUMNS)
-                    # The first page has no lower bound, to find forged events with a number below 1.
-                    .where(col(EventRow.sequence) > verified if verified else col(EventRow.sequence).is_not(None))
-                    .order_by(col(EventRow.sequence))
-                    .limit(_BATCH)
-                )
-                rows = [dict(row) for row in (await self._session.execute(query)).mappings()]
-                if not rows:
-                    break
-                bad, previous = await asyncio.to_thread(_check, rows, verified + 1, previous, self._key, gaps)
-                if bad is not None:
-                    return LedgerReport(valid=False, events=await self._count(), first_bad=bad[0], reason=bad[1])
-                verified = rows[-1]["sequence"]
-            report = await self._check_head(verified, previous)
-            if report.valid and not verified and await self._has_incidents():
-                reason = "all events and the signed head are missing, but there are incidents"
-                return LedgerReport(valid=False, events=0, first_bad=1, reason=reason)
-            problem = await self._integrity_problem() if report.valid else None
-            if problem is not None:
-                return LedgerReport(
-                    valid=False, events=verified, reason=f"the database's integrity check failed: {problem}"
-                )
-            return report
-        except DatabaseError as error:
-            return LedgerReport(
-                valid=False,
-                events=verified,
-                first_bad=verified + 1,
-                reason=f"the database cannot be read beyond event {verified}: {error.orig}",
-            )
+        return await verify_ledger(self._session, self._key, self.archives)
 
     def sign_order(self, order: Order) -> Order:
         """Return the order with this installation's signature added."""
@@ -457,40 +396,9 @@ class Ledger:
 
     async def _check_head(self, events: int, last_hash: Digest, head: SignedHead | None = None) -> LedgerReport:
         """Compare the end of the ledger with its signed head. If `head` is not given, it is read from the database."""
-        head = head or next((SignedHead(*row) for row in (await self._session.execute(_SIGNED)).all()), None)
+        head = head or await read_signed_head(self._session)
         self._was_empty = head is None
-        if head is None:
-            reason = "" if events == 0 else f"the signed head is missing, but there are {events} events"
-            return LedgerReport(valid=events == 0, events=events, reason=reason)
-        if not self._key.signed(head_text(head.events, head.last_hash), head.signature):
-            return LedgerReport(
-                valid=False, events=events, reason="the head is forged: it was not signed with this installation's key"
-            )
-        if events < head.events:
-            return LedgerReport(
-                valid=False,
-                events=events,
-                first_bad=events + 1,
-                reason=f"the tail is cut off: {head.events} events were signed and {events} are left",
-            )
-        if (events, last_hash) != (head.events, head.last_hash):
-            return LedgerReport(
-                valid=False,
-                events=events,
-                first_bad=min(events, head.events + 1),
-                reason=f"the last event does not match the signed head, which is for {head.events} events",
-            )
-        return LedgerReport(valid=True, events=events)
-
-    async def _integrity_problem(self) -> str | None:
-        connection = await self._session.connection()
-        return await connection.run_sync(integrity_problem, str(EventRow.__tablename__))
-
-    async def _has_incidents(self) -> bool:
-        return (await self._session.execute(select(col(IncidentRow.id)).limit(1))).first() is not None
-
-    async def _count(self) -> int:
-        return (await self._session.execute(select(func.count()).select_from(EventRow))).scalar_one()
+        return check_head(head, events, last_hash, self._key)
 
     async def _events(self, query: "Select[tuple[object, ...]]") -> tuple[Event, ...]:
         await self.flush()
@@ -593,45 +501,3 @@ def _find_outside_contacts(event: Event, key: LedgerKey) -> frozenset[str]:
 
 def _restore(event: NewEvent, originals: Mapping[str, str] | None) -> NewEvent:
     return event.updated({"payload": restore_payload(event.payload, originals)}) if originals else event
-
-
-def _fields(row: Mapping[str, object] | RowMapping) -> dict[str, object]:
-    return {name: row[name] for name in _FIELDS}
-
-
-def _check(
-    rows: Sequence[Mapping[str, object]], expected: int, previous: Digest, key: LedgerKey, gaps: Mapping[int, Gap]
-) -> tuple[tuple[int, str] | None, Digest]:
-    """Check consecutive rows. Return the first invalid event's number and problem, and the last valid event's hash."""
-    for row in rows:
-        sequence = row["sequence"]
-        while (gap := gaps.get(expected)) and gap.last >= expected:
-            expected, previous = gap.last + 1, gap.last_hash
-        if isinstance(sequence, int) and sequence > expected:
-            return (expected, f"event {expected} is missing; the next one stored is {sequence}"), previous
-        if sequence != expected:
-            number = sequence if isinstance(sequence, int) else expected
-            return (number, f"event {sequence!r} was inserted: the ledger counts from 1 without gaps"), previous
-        reason = _wrong_with(row, previous, key)
-        if reason:
-            return (expected, f"event {expected}: {reason}"), previous
-        previous = Digest(str(row["hash"]))
-        expected += 1
-    return None, previous
-
-
-def _wrong_with(row: Mapping[str, object], previous: Digest, key: LedgerKey) -> str:
-    try:
-        event = from_fields(_fields(row))
-    except BrokenEvent as error:
-        return f"edited: {error}"
-    sealed = key.sealed(sealed_text(event.hash), str(row["seal"]))
-    if event_hash(event) != event.hash:
-        if sealed:
-            return "edited or moved: its content does not have the hash that was sealed"
-        return "edited: its content does not have its hash, and the hash is not sealed by this installation's key"
-    if not sealed:
-        return "inserted or rewritten: it was not sealed with this installation's key"
-    if event.previous_hash != previous:
-        return "moved: it does not follow the event before it"
-    return ""
