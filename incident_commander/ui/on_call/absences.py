@@ -48,19 +48,8 @@ def absence_dialogs() -> rx.Component:
             rx.cond(OnCallState.acts_for_others, _people("Who covers", "person", "Choose a person", required=True)),
             confirmation(OnCallState.override_warnings, "Cover them anyway"),
         ),
-        confirming_dialog(
-            "withdraw-cover",
-            "Decline the shifts",
-            AbsenceState.withdraw_cover,
-            rx.el.input(type="hidden", name="id"),
-            field("Person", "who", read_only=True),
-            field("Absence", "when", read_only=True),
-            rx.el.p(
-                "The absent person is notified, and stays on call for these shifts until a colleague accepts.",
-                class_name="wide",
-            ),
-            confirmation(OnCallState.override_warnings, "Decline them anyway"),
-        ),
+        _withdrawal_dialog("decline-cover", "Decline the shifts", "Decline them anyway"),
+        _withdrawal_dialog("return-cover", "Give the shifts back", "Give them back anyway"),
         confirming_dialog(
             "cancel-absence",
             "Cancel the absence",
@@ -75,13 +64,29 @@ def absence_dialogs() -> rx.Component:
     )
 
 
+def _withdrawal_dialog(name: str, title: str, confirm_label: str) -> rx.Component:
+    return confirming_dialog(
+        name,
+        title,
+        AbsenceState.withdraw_cover,
+        rx.el.input(type="hidden", name="id"),
+        field("Person", "who", read_only=True),
+        field("Absence", "when", read_only=True),
+        rx.el.p(
+            "The absent person is notified, and is on call for these shifts until a colleague accepts.",
+            class_name="wide",
+        ),
+        confirmation(OnCallState.override_warnings, confirm_label),
+    )
+
+
 def _absence(row: AbsenceRow) -> rx.Component:
     def cover(label: str, schedule: str, shifts: str) -> rx.Component:
         fill = {"id": row.id, "schedule": schedule, "shifts": shifts, "when": row.when}
         return opener(label, "cover-absence", person=OnCallState.own_person, **fill)
 
-    def withdraw(label: str) -> rx.Component:
-        return opener(label, "withdraw-cover", "quiet-button", id=row.id, who=row.person, when=row.when)
+    def withdraw(label: str, dialog: str) -> rx.Component:
+        return opener(label, dialog, "quiet-button", id=row.id, who=row.person, when=row.when)
 
     has_several = rx.Var.create(row.coverable).length() > 1
     cancel = opener("Cancel the absence", "cancel-absence", "quiet-button", id=row.id, who=row.person, when=row.when)
@@ -93,8 +98,8 @@ def _absence(row: AbsenceRow) -> rx.Component:
             rx.el.div(
                 rx.cond(has_several, cover("Cover all shifts", "", f"All uncovered shifts of {row.person}")),
                 rx.foreach(row.coverable, lambda name: cover(f"Cover {name}", name, f"{row.person} in {name}")),
-                rx.cond(row.may_decline, withdraw("Decline")),
-                rx.cond(row.may_give_back, withdraw("Give the shifts back")),
+                rx.cond(row.may_decline, withdraw("Decline", "decline-cover")),
+                rx.cond(row.may_give_back, withdraw("Give the shifts back", "return-cover")),
                 rx.cond(row.may_cancel, cancel),
                 class_name="buttons",
             ),

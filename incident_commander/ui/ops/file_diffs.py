@@ -16,7 +16,8 @@ from .state import LiveState
 
 _LEGEND = (
     "Secrets are hidden. In a long line, [\N{HORIZONTAL ELLIPSIS}] stands for text that does not change. "
-    "\N{MIDDLE DOT} is a space, \N{RIGHTWARDS ARROW} is a tab, and a code such as <U+200B> is a special character."
+    "A dot (\N{MIDDLE DOT}) is a space, an arrow (\N{RIGHTWARDS ARROW}) is a tab, and a code such as <U+200B> is a "
+    "special character."
 )
 
 

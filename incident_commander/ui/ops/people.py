@@ -40,6 +40,9 @@ IS_STORED = IS_REAL | (LiveState.about.kind == "practice")
 IS_OPEN = IS_REAL & ~LiveState.about.ended
 _NAMED = ("resolve", "close", "merge")
 """The commands whose dialog shows the incident's title."""
+_ORDERS = ("plan", "order")
+"""The commands whose dialog has `order_help`, which shows the warning that part of a fix cannot be shown."""
+_REFUSAL = rx.Var.create(OperatorState.problem)
 
 
 def command(
@@ -286,7 +289,8 @@ def command_dialog(
         reset=False,
     )
     subject = rx.el.p(LiveState.head.title, class_name="dialog-subject") if do in _NAMED else rx.fragment()
-    return dialog(name or do, title, subject, above or rx.fragment(), form, problem(TOAST + do))
+    error = rx.cond(~_REFUSAL.contains(NOT_SHOWN), problem(TOAST + do)) if do in _ORDERS else problem(TOAST + do)
+    return dialog(name or do, title, subject, above or rx.fragment(), form, error)
 
 
 def filled(name: str) -> rx.Component:
@@ -300,10 +304,14 @@ def _lasts() -> rx.Component:
 
 def order_help() -> rx.Component:
     """Render the safeguards of a manually ordered action, and the warning that has stopped the first attempt."""
-    refusal = rx.Var.create(OperatorState.problem)
-    warning = rx.el.div(icon("triangle-alert"), rx.el.p(refusal), class_name="callout wide", data_tone="warn")
-    accept = checkbox("Run it although I cannot see all of it", name="accepted", value=refusal, wide=True)
-    return rx.fragment(_safeguards(), rx.cond(refusal.contains(NOT_SHOWN), rx.fragment(warning, accept)))
+    warning = rx.el.div(
+        icon("triangle-alert"), rx.el.p(_REFUSAL), class_name="callout wide", data_tone="warn", role="alert"
+    )
+    # The focus scrolls the checkbox out from under the sticky button.
+    accept = checkbox(
+        "Run it although I cannot see all of it", name="accepted", value=_REFUSAL, wide=True, auto_focus=True
+    )
+    return rx.fragment(_safeguards(), rx.cond(_REFUSAL.contains(NOT_SHOWN), rx.fragment(warning, accept)))
 
 
 def _safeguards() -> rx.Component:
