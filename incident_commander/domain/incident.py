@@ -57,7 +57,7 @@ class Incident(Value):
         no_news_since: The time of the last message from the sender of the firing alerts. None unless that sender has
             gone silent.
         taken_by: The person who acknowledged the incident. Empty if nobody has.
-        snoozed_until: Nobody is notified before this time, unless the incident gets worse.
+        snoozed_until: Nobody is notified before this time, unless the incident gets worse or has a new urgent alert.
         silenced_until: The time at which a closed incident is reopened if its alerts are still firing. None if no alert
             was firing when the incident ended.
         pinned: The fields that a person has set. A pinned severity is changed only by a new, more severe alert.

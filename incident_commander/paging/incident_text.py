@@ -1,7 +1,7 @@
 """Writes a notification: what is broken, since when, who is affected, what was done, what is needed, and links."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from urllib.parse import quote
 
@@ -56,6 +56,8 @@ _STATES: dict[Phase, str] = {
     "fixed": "resolved",
     "over": "closed",
 }
+OtherAlerts = Mapping[str, Sequence[str]]
+"""The names of the alerts that a message lists besides its subject, by the heading of their list."""
 _CHANGES: dict[Change, str] = {
     "back": "back",
     "worse": "now worse",
@@ -66,13 +68,14 @@ _CHANGES: dict[Change, str] = {
     "unreachable": "the people on call cannot be reached",
     "more_alerts": "more alerts",
     "new_alert": "new alert",
+    "already_resolved": "new alert, already resolved",
     "holder_unreachable": "new alert",
 }
 _WHY_PAGED: dict[Change, str] = {
     "unreachable": (
         "You are paged because nobody on this alert's route can be reached. Check their channels afterwards.\n"
     ),
-    "new_alert": "This alert joined an acknowledged incident, so it does not escalate.\n",
+    "new_alert": "This alert joined an acknowledged, snoozed or silenced incident, so it does not escalate.\n",
     "holder_unreachable": "You are paged because the person who acknowledged this incident cannot be reached.\n",
 }
 
@@ -104,7 +107,7 @@ def subject_of(
 
 def _state_after(change: Change, record: IncidentRecord, state: str) -> str:
     """Return the words with which a subject reports a change, given those for the incident's state."""
-    if change in ("more_alerts", "new_alert", "holder_unreachable"):
+    if change in ("more_alerts", "new_alert", "holder_unreachable", "already_resolved"):
         asks = state if phase_of(record) == "needs_approval" else ""
         return ", ".join(filter(None, (_CHANGES[change], asks)))
     if change in ("back", "worse"):
@@ -123,31 +126,38 @@ def why_paged(change: Change) -> str:
     return _WHY_PAGED.get(change, "")
 
 
-def name_other_alerts(incident: Incident, firing: Sequence[Episode], paged_for: Condition | None) -> list[str]:
-    """Return the names of the firing alerts, except for the one in the subject of the message."""
-    names: dict[str, None] = {}
-    for episode in firing:
+def name_other_alerts(incident: Incident, episodes: Sequence[Episode], paged_for: Condition | None) -> OtherAlerts:
+    """Return the names of the alerts, except for the one in the subject of the message."""
+    firing: dict[str, None] = {}
+    resolved: dict[str, None] = {}
+    for episode in episodes:
         name, service = episode.identity
         is_subject = is_about(incident.title, name, service)
         if paged_for is not None:
             is_subject = (name, service) == (paged_for.name, paged_for.service)
         if not is_subject:
+            names = resolved if episode.resolved_at else firing
             names[one_line(f"{name} on {service}" if service else name, MAX_ALERT_NAME_CHARACTERS)] = None
-    return list(names)
+    groups = {"Also firing": firing, "Already resolved": resolved}
+    return {heading: list(names) for heading, names in groups.items() if names}
 
 
-def summarise_other_alerts(names: Sequence[str]) -> str:
-    """Return a sentence with as many of the names as a text or a call has room for."""
-    sentences = (f"Also firing: {some_of(names, count)}." for count in range(min(len(names), MAX_LISTED_ALERTS), 0, -1))
-    return next((sentence for sentence in sentences if len(sentence) <= MAX_NOTE_CHARACTERS), "")
+def summarise_other_alerts(others: OtherAlerts) -> str:
+    """Return sentences with as many of the names as a text or a call has room for. Firing alerts come first."""
+    summary = ""
+    for heading, names in others.items():
+        counts = range(min(len(names), MAX_LISTED_ALERTS), 0, -1)
+        longer = (f"{summary} {heading}: {some_of(names, count)}.".lstrip() for count in counts)
+        summary = next((option for option in longer if len(option) <= MAX_NOTE_CHARACTERS), summary)
+    return summary
 
 
-def _list_other_alerts(names: Sequence[str]) -> Iterator[str]:
+def _list_other_alerts(heading: str, names: Sequence[str]) -> Iterator[str]:
     """Yield the names on several lines, because a message that is too long loses whole lines."""
     last = (min(len(names), MAX_LISTED_ALERTS) - 1) // _ALERTS_PER_LINE * _ALERTS_PER_LINE
     for start in range(0, last + 1, _ALERTS_PER_LINE):
         own = names[start:] if start == last else names[start : start + _ALERTS_PER_LINE]
-        yield f"Also firing: {some_of(own, _ALERTS_PER_LINE)}"
+        yield f"{heading}: {some_of(own, _ALERTS_PER_LINE)}"
 
 
 def request_subject(request: ResponderRequest, incident: Incident) -> str:
@@ -177,7 +187,7 @@ def body_of(
     *,
     cause_first: bool = False,
     for_responder: bool = False,
-    other_alerts: Sequence[str] = (),
+    other_alerts: OtherAlerts | None = None,
 ) -> str:
     """Return the whole message, one fact per line.
 
@@ -207,7 +217,7 @@ def body_of(
         _approvers_line(approvers),
         *_fix_lines(record),
         _withheld_detail(record),
-        *_list_other_alerts(other_alerts),
+        *(line for heading, names in (other_alerts or {}).items() for line in _list_other_alerts(heading, names)),
         f"Incident: {page}",
         *(f"{name}: {link}" for name, link in links_of(alerts, paged_for)),
     )

@@ -62,9 +62,9 @@ class RouteCriteria:
         is_assumed = has_assumed_severity(alert)
         return cls(
             alert.severity, services, places, alert.name, alert.labels, environment, is_assumed, alert.annotations
-        ).unmasked(alert.originals)
+        ).restore_originals(alert.originals)
 
-    def unmasked(self, originals: Mapping[str, str]) -> "RouteCriteria":
+    def restore_originals(self, originals: Mapping[str, str]) -> "RouteCriteria":
         """Return the criteria with the values that were sent in place of their placeholders. Never show them."""
         if not originals:
             return self

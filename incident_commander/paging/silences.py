@@ -159,7 +159,8 @@ async def silence_incident(
             if within is None or any(name.lower() in within for name in incident.names_of(service))
         )
         whole = SilencedIncident(id=incident.id, title=incident.title, severity=incident.severity, services=services)
-        fields = asked.model_dump() | {"incident": whole}
+        # Paging compares the start with the times in the ledger, to find the alerts that the author could not see.
+        fields = asked.model_dump() | {"incident": whole, "starts_at": database.now()}
         names = await _find_declared_names(unit, incident) or [""]
         added = [await _add(unit, by, fields | {"alert": name}) for name in names]
         return added[0]

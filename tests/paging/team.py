@@ -20,9 +20,11 @@ from incident_commander.paging.routes.directory import Account
 from incident_commander.paging.routes.routing import Routing
 from incident_commander.paging.routes.routing_file import load_routing
 from incident_commander.paging.service import Notifications
-from incident_commander.paging.silences import SilenceAsked, set_silence
+from incident_commander.paging.silences import IncidentSilenceAsked, SilenceAsked, set_silence, silence_incident
 from incident_commander.response.assignment import acknowledge, hand_over, release, take
 from incident_commander.response.manual import ManualControl
+from incident_commander.response.people.edits import snooze
+from incident_commander.response.people.requests import SnoozeAsked
 from incident_commander.response.responders import ResponderAsked, add_responder
 from incident_commander.store import Database
 from incident_commander.store.manual_changes import append
@@ -187,6 +189,16 @@ class Team:
     async def split(self, key):
         context = await self.intake.live_context()
         await split(self.database, context, (await self.incident(key)).id, [Fingerprint(key)], "ana", "another")
+        return await self.settle()
+
+    async def pause(self, key, how, by, minutes):
+        """Snooze or silence the whole incident of an alert."""
+        incident, until = (await self.incident(key)).id, self.now + timedelta(minutes=minutes)
+        if how == "snooze":
+            await snooze(self.database, incident, by, SnoozeAsked.model_construct(until=until))
+        else:
+            asked = IncidentSilenceAsked.model_construct(ends_at=until, reason="known")
+            await silence_incident(self.database, incident, by, asked)
         return await self.settle()
 
     async def silence(self, minutes, **what):

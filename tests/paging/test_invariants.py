@@ -16,6 +16,7 @@ from .invariants.declarations import Declarations
 from .invariants.late_refusals import LateRefusals
 from .invariants.responders import Responders
 from .invariants.trial_mode import TrialMode
+from .invariants.unheard_alerts import UnheardAlerts
 
 CASES = {
     "text: acknowledge", "text: escalate", "call: acknowledge", "call: escalate", "an answer is applied in a trial",
@@ -32,12 +33,13 @@ CASES = {
     "a declared incident pages in a trial", "a responder is paged in a trial", "an alert pages when the trial ends",
     "a real alert joins an acknowledged drill", "a real alert joins a drill in a trial",
     "a later alert is named after an acknowledgement", "an alert is named again after a late refusal",
-    "a page to a holder is refused late",
+    "a page to a holder is refused late", "a later alert is named during a pause",
+    "an alert is named as already resolved",
 }  # fmt: skip
 """The cases that the long run must reach. Otherwise, some of its checks would pass without having tested anything."""
 
 
-class Paging(LateRefusals, Declarations, TrialMode, Responders, Absences, Checks):
+class Paging(LateRefusals, Declarations, TrialMode, Responders, Absences, UnheardAlerts, Checks):
     """All rules, in any order."""
 
 

@@ -159,6 +159,61 @@ async def test_the_holder_hears_of_a_merged_alert_and_of_one_whose_silence_ends(
     assert "Disk" in last_message(shop, "ana").subject
 
 
+@pytest.mark.parametrize("how", ["snooze", "silence"])
+@pytest.mark.parametrize("holder", ["", "ben"])
+async def test_a_paused_incident_holds_back_only_the_alerts_that_the_person_could_see(shop, how, holder):
+    await (acknowledged(shop, holder) if holder else shop.fire("Errors"))
+    await shop.fire("Flapping")
+    await shop.wait(60)
+    await shop.resolve("Flapping")
+    await shop.pause("Errors", how, "cy", minutes=600)
+    await shop.silence(600, matchers=('alertname="Muted"',))
+    await shop.wait(60)
+    assert await shop.fire("Flapping") == await shop.fire("Muted") == await shop.fire("Slow", "medium") == []
+    assert await shop.fire("Latency") == new_alert(holder or "cy")
+    assert await shop.fire("Disk", "high") == await shop.fire("Blip") == await shop.resolve("Blip") == []
+    shop.start()
+    assert await shop.wait(30) == [f"{holder or 'cy'}: HIGH, new alert"]
+    message = last_message(shop, holder or "cy")
+    assert "Disk" in message.subject
+    assert message.note == "Also firing: Latency on checkout. Already resolved: Blip on checkout."
+    assert await shop.wait(3600) == []
+
+
+async def test_an_alert_that_resolves_within_the_batch_is_named_to_the_holder_in_an_update(shop):
+    await acknowledged(shop, "cy")
+    await shop.fire("Latency")
+    assert await shop.fire("Blip") == await shop.resolve("Blip") == []
+    shop.start()
+    assert await shop.wait(30) == ["cy: CRITICAL, new alert, already resolved"]
+    message = last_message(shop, "cy")
+    assert (message.subject, message.urgent) == ("CRITICAL, new alert, already resolved: Blip on checkout", False)
+    assert await shop.wait(3600) == []
+
+
+async def test_an_alert_that_resolves_within_the_batch_is_named_to_the_people_who_are_being_paged(shop):
+    await shop.fire("Errors")
+    assert await shop.fire("Blip") == await shop.resolve("Blip") == []
+    assert await shop.wait(30) == [f"{name}: CRITICAL, new alert, already resolved" for name in ("ana", "chat")]
+
+
+async def test_an_alert_is_named_although_the_whole_incident_ends_within_the_batch(shop):
+    await acknowledged(shop, "cy")
+    await shop.fire("Latency")
+    await shop.fire("Blip")
+    for name in ("Blip", "Latency", "Errors"):
+        await shop.resolve(name)
+    await shop.wait(30)
+    message = last_message(shop, "cy")
+    assert "Blip" in message.subject + message.note
+
+
+async def test_an_alert_that_resolved_during_its_silence_is_not_named_afterwards(shop):
+    await acknowledged(shop)
+    await shop.silence(1, matchers=('alertname="Blip"',))
+    assert await shop.fire("Blip") == await shop.resolve("Blip") == await shop.wait(3600) == []
+
+
 async def test_an_upgrade_sends_only_the_alerts_that_arrive_with_it(shop):
     await acknowledged(shop)
     await shop.fire("Old")

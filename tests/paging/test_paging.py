@@ -292,14 +292,15 @@ async def test_a_silence_holds_back_only_its_own_alerts_and_only_until_it_ends(t
 
 
 @pytest.mark.parametrize(("severity", "service"), [("critical", "checkout"), ("high", "cart")])
-async def test_a_silenced_incident_pages_only_when_it_gets_worse_or_spreads(tmp_path, severity, service):
+async def test_a_silenced_incident_escalates_only_when_it_gets_worse_or_spreads(tmp_path, severity, service):
     async with team(tmp_path, CHAIN) as shop:
         incident = await shop.post("Errors", "high", "checkout")
         await shop.post("Locks", "high", "db-orders")
         await shop.merge("Errors", "Locks")
         asked = IncidentSilenceAsked.model_construct(ends_at=shop.now + timedelta(hours=2), reason="work")
         await silence_incident(shop.database, incident, "ana", asked)
-        assert await shop.wait(700) == await shop.fire("Latency", "high", "checkout") == []
+        assert await shop.wait(700) == await shop.fire("Errors2", "high", "checkout", alertname="Errors") == []
+        assert await shop.fire("Latency", "high", "checkout") == ["ana: HIGH, new alert"]
         is_apart = await shop.post("Down", severity, service) != incident
         assert await (shop.merge("Errors", "Down") if is_apart else shop.settle())
 
@@ -311,7 +312,9 @@ async def test_a_snooze_ends_when_another_team_is_affected(tmp_path):
         await edits.snooze(
             shop.database, incident, "ana", SnoozeAsked.model_construct(until=shop.now + timedelta(hours=1))
         )
-        assert await shop.wait(600) == await shop.fire("Latency") == []
+        assert await shop.wait(600) == await shop.fire("Latency", "medium") == []
+        assert await shop.fire("Disk") == ["ana: CRITICAL, new alert"]
+        assert (await shop.incident("Errors")).snoozed_until is not None
         await shop.post("Locks", "critical", "db-orders")
         assert "dba: CRITICAL, needs you" in await shop.merge("Errors", "Locks")
         assert (await shop.incident("Errors")).snoozed_until is None

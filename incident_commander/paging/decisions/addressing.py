@@ -15,6 +15,7 @@ from ...domain.responders import ResponderRequest
 from ...domain.texts.model_texts import for_message
 from ...store import Unit
 from ..incident_text import (
+    OtherAlerts,
     body_of,
     line_of,
     name_other_alerts,
@@ -133,7 +134,10 @@ def _envelope_of(due: DuePage, paging: PagingPlan, update: UpdateDecision) -> En
         return Envelope(change, severity, True, round=due.round, request=paging.responders[due.page.route].request)
     if change == "new" and update.change in ("back", "worse"):
         change = update.change
-    urgent = (severity in URGENT and change != "more_alerts") or change in ("untaken", "handed_over")
+    urgent = (severity in URGENT and change not in ("more_alerts", "already_resolved")) or change in (
+        "untaken",
+        "handed_over",
+    )
     return Envelope(change, severity, urgent, condition=due.condition, round=due.round)
 
 
@@ -212,7 +216,7 @@ async def written(
     def shown(*, may_quote: bool) -> ModelOpinion | None:
         return opinion and for_message(opinion, incident, may_quote=may_quote)
 
-    def body(each: Envelope, said: ModelOpinion | None, others: Sequence[str]) -> str:
+    def body(each: Envelope, said: ModelOpinion | None, others: OtherAlerts) -> str:
         facts = body_of(
             record,
             alerts[::-1] if each.change in _ABOUT_NEWEST_ALERT else alerts,

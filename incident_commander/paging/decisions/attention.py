@@ -41,7 +41,7 @@ class RouteAlerts:
         return self.acknowledgement.by if self.acknowledgement else ""
 
     @property
-    def covered(self) -> list[Episode]:
+    def held_episodes(self) -> list[Episode]:
         """The active episodes that an acknowledgement covers."""
         unseen = set(self.unseen)
         return [episode for episode in self.active if episode not in unseen]
@@ -118,6 +118,12 @@ def _apply_acknowledgement(routes: Mapping[str, RouteAlerts], given: Acknowledge
         routed.unseen = [each for each in routed.unseen if each not in covered]
         if not covered.isdisjoint(routed.active):
             routed.acknowledgement = given
+
+
+def find_acknowledgement(history: History, route: str, episode: Episode, routing: Routing) -> Acknowledgement | None:
+    """Return the last acknowledgement of the part of the incident that an episode on this route belongs to."""
+    newest_first = reversed(history.responsibility.acknowledgements)
+    return next((given for given in newest_first if _applies(given, route, episode.condition, routing)), None)
 
 
 def _is_handed_over(handover: Assignment, route: str, episode: Episode) -> bool:

@@ -74,7 +74,7 @@ class Condition(NamedTuple):
             self.environment,
             self.assumes_severity,
             annotations,
-        ).unmasked(self.labels.originals)
+        ).restore_originals(self.labels.originals)
 
 
 class Conditions:

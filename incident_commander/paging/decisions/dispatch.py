@@ -85,7 +85,7 @@ async def prepare(
         in_trial_mode: Whether to leave out everything that real alerts would cause.
     """
     paging = page(incident, history, before, routing, silences, now, in_trial_mode=in_trial_mode)
-    later_alerts = LaterAlerts(paging, incident, history, before, routing, now)
+    later_alerts = LaterAlerts(paging, incident, history, before, routing, silences, now)
     later_alerts.page_holders()
     update = UpdateDecision(None, before)
     if not paging.is_quiet:
@@ -98,7 +98,7 @@ async def prepare(
         # The new holder is notified even if nobody else is, for example because the severity is low.
         state = update.known or current_state(None, incident, history, paging.active)
         update = replace(update, known=state.updated({"assigned": assignment.sequence}))
-    update = _with_responders(update, incident, history, paging)
+    update = _with_page_state(update, incident, history, paging)
     addressed = envelopes(paging, update, before, history, routing, now, assignment)
     conclusion = reportable(history.model_opinion(), may_quote=may_quote_model)
     update, about_model = _with_conclusion(update, incident, conclusion, paging, addressed, routing)
@@ -126,11 +126,11 @@ async def prepare(
     return found
 
 
-def _with_responders(
+def _with_page_state(
     update: UpdateDecision, incident: Incident, history: History, paging: PagingPlan
 ) -> UpdateDecision:
-    """Return the update with a state that can hold the pages to responders, even if nobody else is notified."""
-    if not paging.responders or (update.known is not None and update.known.phase not in ENDED):
+    """Return the update with a state that can hold pages to responders and holders, even if nobody else is told."""
+    if not (paging.responders or paging.due) or (update.known is not None and update.known.phase not in ENDED):
         return update
     current = current_state(None, incident, history, paging.active)
     return replace(update, known=update.known.updated({"phase": current.phase}) if update.known else current)

@@ -39,6 +39,7 @@ class Episode:
     Attributes:
         began, ended: Sequence numbers of the ledger.
         newest, newest_at: The event at which one of its alerts last began to fire or became more severe, and its time.
+        resolved_at: When its last alert resolved or expired. None if that alert was moved or changed its severity.
         was_escalating: Whether the episode was moved from another incident that nobody had acknowledged.
     """
 
@@ -48,6 +49,7 @@ class Episode:
     newest: int
     newest_at: datetime
     ended: int | None = None
+    resolved_at: datetime | None = None
     was_escalating: bool = False
     alerts: set[Fingerprint] = field(default_factory=set)
 
@@ -65,7 +67,10 @@ class History:
         firing: The episodes that have not ended, oldest first.
         ended: The episodes that ended after an acknowledgement.
         last_firing: The conditions that were firing just before the last alert ended.
+        resolved: The last episode of each critical or high condition whose alerts have resolved.
+        first_episodes: The first episode of each alert's name and service, at each severity.
         snoozed: The conditions that were firing when the incident was last snoozed.
+        snooze: Who last snoozed the incident, and what they could see.
         asked_at: The time since which a person has been needed.
         restarted: The sequence number of the last event that ended the incident or withdrew an acknowledgement.
         returned_at: When the incident was last reopened.
@@ -81,7 +86,10 @@ class History:
     ended: list[Episode] = field(default_factory=list)
     last_firing: set[Condition] = field(default_factory=set)
     responsibility: Responsibility = field(default_factory=Responsibility)
+    resolved: dict[Condition, Episode] = field(default_factory=dict)
+    first_episodes: dict[tuple[tuple[str, str], Severity], Episode] = field(default_factory=dict)
     snoozed: frozenset[Condition] = frozenset()
+    snooze: Acknowledgement | None = None
     ended_since_snooze: bool = False
     asked_at: datetime | None = None
     returned_at: datetime | None = None
@@ -159,6 +167,7 @@ class History:
                 self._rated(cast("Severity", payload["to"]), fact)
             case "incident.snoozed":
                 self.snoozed, self.ended_since_snooze = frozenset(self.firing or self.last_firing), False
+                self.snooze = Acknowledgement(fact.actor, fact.sequence, fact.at)
             case "diagnosis.made":
                 self._diagnosed(Diagnosis.model_validate(payload), fact)
             case "model.finished" if (done := ModelInvestigation.model_validate(payload)).has_answer:
@@ -205,6 +214,7 @@ class History:
             self._episodes += 1
         episode = self.firing[condition]
         episode.alerts.add(fingerprint)
+        self.first_episodes.setdefault((episode.identity, condition.severity), episode)
         if newest[0] > episode.newest:
             episode.newest, episode.newest_at = newest
             if self.responsibility.acknowledgements and condition.severity in URGENT:
@@ -220,6 +230,8 @@ class History:
             episode.ended = fact.sequence
             self._episodes += 1
             self.last_firing.add(episode.condition)
+            if fact.kind in ("alert.resolved", "alert.expired") and episode.condition.severity in URGENT:
+                episode.resolved_at, self.resolved[episode.condition] = fact.at, episode
             if self.responsibility.acknowledgements:
                 self.ended.append(episode)
 

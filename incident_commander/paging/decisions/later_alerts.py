@@ -5,6 +5,7 @@ stored like an escalation so that failed deliveries are noted in it:
 
 - `alerts` are the alerts that have been named, and `channels` have received the newest list of them.
 - `pages` are those of the last notice to the holder, which was sent at `started_at` and knew the events to `sequence`.
+- `milder_since` is the time up to which resolved alerts need no message, because they were muted or are too old.
 """
 
 from collections.abc import Collection, Iterable, Sequence
@@ -12,16 +13,17 @@ from datetime import datetime, timedelta
 
 from ...domain.alert import SEVERITIES, URGENT
 from ...domain.incident import Incident
+from ...domain.manual import Silence
 from ...domain.notification import NAMED_PREFIX, Escalation, EscalationStep, NotifiedState
 from ...domain.slack_names import find_aliases
 from ..routes.routing import Chain, Routing, Step, first_channels
 from .addressing import JUST_PAGED, Envelope
-from .attention import RouteAlerts
 from .escalation import ChainProgress, ChannelToPage, walk
 from .fallback import FALLBACK, all_missed_at, fallback_chain, needed_channels
 from .history import Episode, History
 from .paging_plan import PagingPlan
 from .responsibility import Acknowledgement
+from .unheard_alerts import AlertsToName, UnheardAlerts
 from .updates import ENDED, Change, due_at, phase_in
 
 COMBINED_WITHIN = timedelta(seconds=30)
@@ -44,27 +46,29 @@ class LaterAlerts:
         history: History,
         before: NotifiedState | None,
         routing: Routing,
+        silences: Sequence[Silence],
         now: datetime,
     ) -> None:
         self._plan, self._history, self._before, self._routing, self._now = plan, history, before, routing, now
         self._phase = phase_in(incident, is_acting=history.is_acting)
-        self._routes = {
-            key: routed for key, routed in plan.routes.items() if routing.file is None or not routed.is_muted
-        }
+        self._routes = UnheardAlerts(plan, incident, history, routing, silences, now).collect_routes()
         self._records = {key: self._find_record(routed) for key, routed in self._routes.items()}
+        self._unnamed = {key: self._find_unnamed_resolved(routed) for key, routed in self._routes.items()}
 
     @property
     def urgent_alerts(self) -> list[Episode]:
-        """The critical and high alerts that are neither muted nor silenced, newest first."""
+        """The critical and high alerts that every message lists, newest first. Some may have resolved already."""
         alerts = {episode for routed in self._routes.values() for episode in _select_urgent(routed.active)}
+        for key, routed in self._routes.items():
+            alerts.update(self._unnamed[key], self._find_brief_alerts(routed))
         return sorted(alerts, key=lambda episode: (-episode.newest, episode.identity))
 
     def page_holders(self) -> None:
-        """Add the pages that tell each holder of the alerts which their acknowledgement keeps from escalating."""
-        if self._before is None or self._before.phase in ENDED:
-            return
+        """Add the pages that tell each holder of the alerts which their acknowledgement or pause holds back."""
+        is_announced = self._before is not None and self._before.phase not in ENDED
         for key, routed in self._routes.items():
-            if routed.acknowledgement is not None and (covered := _select_urgent(routed.covered)):
+            if routed.acknowledgement is not None and (is_announced or routed.is_paused):
+                covered = _select_urgent(routed.held_episodes)
                 self._records[key] = self._page_holder(routed, routed.acknowledgement, covered)
 
     def update_paged_people(self, addressed: Sequence[Envelope]) -> list[Envelope]:
@@ -78,12 +82,14 @@ class LaterAlerts:
             if update := self._update_route(routed, told, addressed):
                 updates.append(update)
                 told.update(update.channels)
-            if key in self._plan.paged.escalations or self._records[key].alerts:
+            if routed.muted and not self._unnamed[key]:
+                self._records[key] = _skip_resolved(self._records[key], routed.muted)
+            if key in self._plan.paged.escalations or self._records[key].alerts or routed.acknowledgement:
                 escalations = {**self._plan.paged.escalations, NAMED_PREFIX + key: self._records[key]}
                 self._plan.paged = self._plan.paged.updated({"escalations": escalations})
         return updates
 
-    def _find_record(self, routed: RouteAlerts) -> Escalation:
+    def _find_record(self, routed: AlertsToName) -> Escalation:
         """Return the stored record of a route, or else a new one with the alerts that need no message."""
         records, before = self._plan.paged.of_named_alerts, self._before
         if stored := records.get(NAMED_PREFIX + routed.route.key):
@@ -91,23 +97,48 @@ class LaterAlerts:
         named = [name for record in records.values() for name in record.alerts]  # the route may have changed
         sequence = max((record.sequence for record in records.values()), default=0)
         acknowledgement = routed.acknowledgement
-        known = [episode for episode in routed.covered if acknowledgement and _has_seen(acknowledgement, episode)]
+        known = [episode for episode in routed.held_episodes if acknowledgement and _has_seen(acknowledgement, episode)]
         if before is not None and (before.paged is None or routed.route.key in before.paged.escalations):
             # An earlier version has paged for this route. An upgrade must not send its old alerts again.
             old = [episode for episode in routed.active if episode.newest_at < self._now - COMBINED_WITHIN]
             known += (*old, *routed.unseen)
             sequence = max([sequence, *(episode.newest for episode in old)])
-        record = Escalation(started_at=self._now, sequence=sequence, severity="high", alerts=tuple(named))
+        since = self._now - COMBINED_WITHIN
+        since = max(since, self._history.returned_at or since)
+        record = Escalation(
+            started_at=self._now, sequence=sequence, severity="high", alerts=tuple(named), milder_since=since
+        )
         return _with_names(record, known)
 
+    def _find_unnamed_resolved(self, routed: AlertsToName) -> list[Episode]:
+        """Return the alerts of a route that resolved before any message had named them."""
+        named = {name for record in self._records.values() for name in record.alerts}
+        return [episode for episode in self._select_resolved(routed) if episode.identity not in named]
+
+    def _find_brief_alerts(self, routed: AlertsToName) -> list[Episode]:
+        """Return the alerts that resolved too soon to be sure of a message, and that the holder has not seen."""
+        holder = routed.acknowledgement
+        return [
+            episode
+            for episode in self._select_resolved(routed)
+            if (episode.resolved_at or self._now) - episode.began_at <= COMBINED_WITHIN
+            and not (holder and _has_seen(holder, episode))
+        ]
+
+    def _select_resolved(self, routed: AlertsToName) -> list[Episode]:
+        record = self._records[routed.route.key]
+        since = record.milder_since or record.started_at
+        return [episode for episode in routed.resolved if (episode.resolved_at or since) > since]
+
     def _page_holder(
-        self, routed: RouteAlerts, acknowledgement: Acknowledgement, covered: Sequence[Episode]
+        self, routed: AlertsToName, acknowledgement: Acknowledgement, covered: Sequence[Episode]
     ) -> Escalation:
         record = self._records[routed.route.key]
         own = self._find_holder(acknowledgement.by)
-        news = self._find_news(routed, acknowledgement, covered, first_channels(own))
+        news = self._find_news(routed, acknowledgement, covered, first_channels(own)) + self._unnamed[routed.route.key]
         if not news or not self._has_come(min(self._notice_due_at(routed, episode) for episode in news)):
-            return self._queue_notice(routed, record, own, covered, "new_alert") if record.pages else record
+            last = self._find_last_notice(routed, acknowledgement, covered) if record.pages else ()
+            return self._queue_notice(routed, record, own, last, "new_alert") if last else record
         record = record.updated(
             {"started_at": self._now, "sequence": self._history.sequence, "pages": (), "earlier_channels": ()}
         )
@@ -115,8 +146,18 @@ class LaterAlerts:
         is_aware = self._now - acknowledgement.at < JUST_PAGED and all(
             _has_seen(acknowledgement, episode) for episode in news
         )
-        record = _with_names(record, covered)
+        record = _with_names(record, (*covered, *news))
         return self._queue_notice(routed, record, own, news, "more_alerts" if is_aware else "new_alert")
+
+    def _find_last_notice(
+        self, routed: AlertsToName, acknowledgement: Acknowledgement, covered: Sequence[Episode]
+    ) -> Sequence[Episode]:
+        """Return the alerts for which the last notice goes on to other people if it does not reach the holder."""
+        since = self._records[routed.route.key].started_at - COMBINED_WITHIN
+        resolved = [episode for episode in self._find_brief_alerts(routed) if episode.began_at >= since]
+        if not resolved:
+            return covered
+        return [*(episode for episode in covered if not _has_seen(acknowledgement, episode)), *resolved]
 
     def _find_holder(self, name: str) -> Step:
         """Return the holder and whoever covers for them while they are away, if they have a channel."""
@@ -127,7 +168,7 @@ class LaterAlerts:
         return tuple(person for person in dict.fromkeys((holder, *cover)) if person.is_reachable)
 
     def _find_news(
-        self, routed: RouteAlerts, acknowledgement: Acknowledgement, covered: Sequence[Episode], own: Collection[str]
+        self, routed: AlertsToName, acknowledgement: Acknowledgement, covered: Sequence[Episode], own: Collection[str]
     ) -> list[Episode]:
         """Return the covered alerts that have not been named to the holder, whose channels are `own`."""
         record, escalation = self._records[routed.route.key], self._plan.paged.escalations.get(routed.route.key)
@@ -144,7 +185,7 @@ class LaterAlerts:
             or (episode.newest > record.sequence and not _has_seen(acknowledgement, episode))
         ]
 
-    def _notice_due_at(self, routed: RouteAlerts, episode: Episode) -> datetime:
+    def _notice_due_at(self, routed: AlertsToName, episode: Episode) -> datetime:
         record = self._records[routed.route.key]
         due = due_at(episode.newest_at, episode.condition.severity, self._phase, self._history)
         if not record.pages:
@@ -156,10 +197,10 @@ class LaterAlerts:
         return max(due, record.started_at + (REPEATS_COMBINED_WITHIN if is_repeat else COMBINED_WITHIN))
 
     def _queue_notice(
-        self, routed: RouteAlerts, record: Escalation, holder: Step, alerts: Sequence[Episode], change: Change
+        self, routed: AlertsToName, record: Escalation, holder: Step, alerts: Sequence[Episode], change: Change
     ) -> Escalation:
         """Page the holder. Whenever all channels of a step have failed, page the next one instead."""
-        lead = min(alerts, key=lambda episode: (SEVERITIES.index(episode.condition.severity), -episode.newest))
+        lead = min(alerts, key=lambda episode: (*_rank_news(episode), -episode.newest))
         chain = self._chain_for_notice(routed, record, holder, lead)
         channels = {name for step in chain.steps for recipient in step for name in recipient.channels}
         if any(page.channel in channels and page.delivered_at and not page.outcome for page in record.pages):
@@ -172,12 +213,14 @@ class LaterAlerts:
                 *self._routing.always,
             )
             owed += (ChannelToPage(0, 0, name) for name in dict.fromkeys(shared) if name not in channels)
-        if holder and any(page.step for page in owed):
+        if lead.resolved_at:
+            change = "already_resolved"
+        elif holder and any(page.step for page in owed):
             change = "holder_unreachable"
         key = NAMED_PREFIX + routed.route.key
         return self._plan.queue(key, record, owed, lead.condition, len(chain.steps), change)
 
-    def _chain_for_notice(self, routed: RouteAlerts, record: Escalation, holder: Step, lead: Episode) -> Chain:
+    def _chain_for_notice(self, routed: AlertsToName, record: Escalation, holder: Step, lead: Episode) -> Chain:
         """Return the holder, then the other people on the route, and then the fallback if they were all missed."""
         routing, now = self._routing, self._now
         chain = routing.chain(routed.route, now)
@@ -192,12 +235,13 @@ class LaterAlerts:
         others = (tuple(recipient for recipient in step if recipient not in holder) for step in steps[1:])
         return Chain((holder, *others), (chain.wait,) * len(steps), rounds=1)
 
-    def _update_route(self, routed: RouteAlerts, told: set[str], addressed: Sequence[Envelope]) -> Envelope | None:
+    def _update_route(self, routed: AlertsToName, told: set[str], addressed: Sequence[Envelope]) -> Envelope | None:
         """Note what the channels in `told` learn about a route, and return an update if the others need one now."""
         key = routed.route.key
         record, paged = self._records[key], self._paged_channels(key)
         named = set(record.alerts)
         news = [episode for episode in _select_urgent(routed.unseen) if episode.identity not in named]
+        news += () if routed.acknowledgement else self._unnamed[key]
         waiting = [name for name in paged if name not in told]
         if not paged or not news:
             channels = dict.fromkeys((*record.earlier_channels, *(name for name in paged if name in told)))
@@ -210,9 +254,10 @@ class LaterAlerts:
         self._records[key] = _with_names(record, news).updated({"earlier_channels": tuple(paged)})
         if not waiting:
             return None
-        lead = min(news, key=lambda episode: SEVERITIES.index(episode.condition.severity)).condition
+        lead = min(news, key=_rank_news)
+        change: Change = "already_resolved" if lead.resolved_at else "more_alerts"
         channels_of_update: dict[str, list[EscalationStep]] = {name: [] for name in waiting}
-        return Envelope("more_alerts", lead.severity, False, channels_of_update, lead, has_new_alerts=True)
+        return Envelope(change, lead.condition.severity, False, channels_of_update, lead.condition, has_new_alerts=True)
 
     def _paged_channels(self, key: str) -> list[str]:
         """Return the channels that a route has paged, and that still get the updates about the incident."""
@@ -230,6 +275,17 @@ class LaterAlerts:
 
 def _select_urgent(episodes: Iterable[Episode]) -> list[Episode]:
     return [episode for episode in episodes if episode.condition.severity in URGENT]
+
+
+def _rank_news(episode: Episode) -> tuple[bool, int]:
+    """Return a sort key that puts firing alerts first, and then the most severe ones."""
+    return episode.resolved_at is not None, SEVERITIES.index(episode.condition.severity)
+
+
+def _skip_resolved(record: Escalation, episodes: Iterable[Episode]) -> Escalation:
+    """Note that these resolved alerts need no message, even after their silence has ended."""
+    times = (record.milder_since, *(episode.resolved_at for episode in episodes))
+    return record.updated({"milder_since": max(at for at in times if at)})
 
 
 def _has_seen(acknowledgement: Acknowledgement, episode: Episode) -> bool:

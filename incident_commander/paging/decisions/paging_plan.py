@@ -11,7 +11,14 @@ from .history import Condition, Episode
 from .responders import AskedResponders
 from .updates import Change
 
-_SAME_AT_EVERY_STEP: tuple[Change, ...] = ("unreachable", "responder", "more_alerts", "new_alert", "holder_unreachable")
+_SAME_AT_EVERY_STEP: tuple[Change, ...] = (
+    "unreachable",
+    "responder",
+    "more_alerts",
+    "new_alert",
+    "holder_unreachable",
+    "already_resolved",
+)
 """The reasons that later pages give too. Any other escalation continues because nobody has acknowledged it."""
 
 

@@ -168,7 +168,10 @@ def dialogs() -> rx.Component:
         command_dialog("close", "Close incident", *close_fields()),
         command_dialog("reopen", "Reopen", reason()),
         command_dialog(
-            "snooze", "Snooze", _lasts(), muted("Nobody is notified during this time, unless the incident gets worse.")
+            "snooze",
+            "Snooze",
+            _lasts(),
+            muted("Nobody is notified during this time, unless the incident gets worse or has a new urgent alert."),
         ),
         command_dialog(
             "hint",

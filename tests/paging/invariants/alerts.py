@@ -48,6 +48,8 @@ class Alerts(Model):
         if key == DECLARED:  # it has no sender, and ends when its incident is closed
             return
         self.run(self.team.resolve(key))
+        if self.is_owed_a_message(key):
+            self.resolved.append((key, self.firing[key]))
         incident = self.firing.pop(key).incident
         self._follow_left_over_alerts(incident)
         if not self.alerts_in(incident):

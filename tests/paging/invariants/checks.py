@@ -35,19 +35,25 @@ class Checks(Model):
         self.every_critical_alert_is_named_to_somebody_who_can_act()
 
     def every_critical_alert_is_named_to_somebody_who_can_act(self):
-        """Everybody in the routes may act. Only a person who acknowledged this very alert needs no message about it."""
+        """Everybody in the routes may act. An alert must be named even if it has resolved in the meantime."""
         before, self._unnamed = self._unnamed, {}
-        for key, alert in self.firing.items():
-            if alert.severity != "critical" or alert.seen or not self.is_heard(key) or self.is_held(key):
-                continue
+        self.resolved = [(key, alert) for key, alert in self.resolved if not self._is_muted_now(key, alert)]
+        owed = [(key, alert) for key, alert in self.firing.items() if self.is_owed_a_message(key)]
+        for key, alert in (*owed, *self.resolved):
             name = f"{LABELS.get(key, {}).get('alertname', key)} on {SERVICES[key]}"
             naming = [each for each in self.team.received if each.at >= alert.began_at and name in each.text]
             if any(not each.is_missed for each in naming):
                 self.reached["a later alert is named after an acknowledgement"] += alert.acknowledged
                 self.reached["an alert is named again after a late refusal"] += naming[0].is_missed
+                self.reached["a later alert is named during a pause"] += self.is_paused(alert.incident)
+                self.reached["an alert is named as already resolved"] += "lready resolved" in naming[0].text
                 continue
             since = self._unnamed[key, alert.began_at] = before.get((key, alert.began_at), self.team.now)
             assert self.team.now - since < LONGEST_WAIT, f"{key} is critical, and no message has named it since {since}"
+
+    def _is_muted_now(self, key, alert):
+        """Return whether a resolved alert has been muted since, which also cancels a message that was still waiting."""
+        return self.in_trial() or self.is_silenced(key) or not self.route(key, alert.severity)
 
     def a_route_pages_only_when_that_is_due(self, page):
         escalation = page.escalation

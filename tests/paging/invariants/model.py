@@ -17,7 +17,7 @@ from hypothesis.stateful import RuleBasedStateMachine
 from incident_commander.ingest import placement
 
 from ..team import team
-from .organisation import COVERS, DECLARED, RANK, ROUTES, SERVICES, SILENCES, chains
+from .organisation import COVERS, DECLARED, LABELS, RANK, ROUTES, SERVICES, SILENCES, chains
 from .watched_team import WatchedTeam
 
 
@@ -29,6 +29,7 @@ class Firing:
         outage_began_at: Since when its route has had alerts of at least this severity without a break.
         seen: Whether somebody has acknowledged this very alert.
         acknowledged: Whether somebody saw it, or saw an outage of its route that still includes it.
+        predates_pause: Whether it was firing when somebody snoozed or silenced its incident.
     """
 
     severity: str
@@ -38,6 +39,7 @@ class Firing:
     closed_until: datetime | None = None
     seen: bool = False
     acknowledged: bool = False
+    predates_pause: bool = False
 
 
 @dataclass
@@ -82,6 +84,9 @@ class Model(RuleBasedStateMachine):
         handed_over: The incidents that have ever been handed over.
         asked_by_hand: The incidents that have had a declaration, a responder or a handover.
         requests: The requests for responders in open incidents, by ID.
+        arrivals: Each incident with the name of each alert that it has ever had.
+        paused_until: When the snooze or the silence of each whole incident ends.
+        resolved: The critical alerts that were owed a message when they resolved, each with its key.
         trials: The start and the end of each period of trial mode.
     """
 
@@ -97,6 +102,7 @@ class Model(RuleBasedStateMachine):
         self.silences, self.trials = [], []
         self.handed_over, self.asked_by_hand = set(), set()
         self.absence = None
+        self.paused_until, self.resolved, self.arrivals = {}, [], set()
 
     def teardown(self):
         self.runner.run(self.stack.aclose())
@@ -207,7 +213,17 @@ class Model(RuleBasedStateMachine):
             key: alert
             for key, alert in self.firing.items()
             if not alert.acknowledged and key in self.paging_alerts(alert.incident, self.route(key))
+            if not self.is_paused(alert.incident)
         }
+
+    def is_paused(self, incident):
+        return self.paused_until.get(incident, self.team.now) > self.team.now
+
+    def is_owed_a_message(self, key):
+        """Return whether an alert is critical, and nobody has muted it, or acknowledged or paused this very alert."""
+        alert = self.firing[key]
+        is_seen = alert.seen or (alert.predates_pause and self.is_paused(alert.incident))
+        return alert.severity == "critical" and not is_seen and self.is_heard(key) and not self.is_held(key)
 
     def note_arrival(self, key, severity, *, was_escalating=False):
         """Note that an alert has begun to fire in an incident, or has changed its severity."""
@@ -221,6 +237,7 @@ class Model(RuleBasedStateMachine):
         outage_began_at = min((each.outage_began_at for each in outage), default=now)
         is_covered = any(each.acknowledged for each in outage)
         self.firing[key] = Firing(severity, incident, now, outage_began_at, acknowledged=is_covered)
+        self.arrivals.add((incident, LABELS.get(key, {}).get("alertname", key)))
         if key == DECLARED:
             self.asked_by_hand.add(incident)
 

@@ -53,7 +53,7 @@ def silence_incidents(ids: str, names: rx.Component) -> rx.Component:
         reason(),
         muted(
             "While an incident is silenced, no notifications are sent and the agents do not act on it. You are "
-            "notified again if it becomes more severe or spreads to another service."
+            "notified again if it becomes more severe, spreads to another service or has a new critical or high alert."
         ),
     )
 
