@@ -183,6 +183,7 @@ async def test_a_paused_incident_holds_back_only_the_alerts_that_the_person_coul
 async def test_an_alert_that_resolves_within_the_batch_is_named_to_the_holder_in_an_update(shop):
     await acknowledged(shop, "cy")
     await shop.fire("Latency")
+    await shop.fire("Milder", "low", alertname="Blip")
     assert await shop.fire("Blip") == await shop.resolve("Blip") == []
     shop.start()
     assert await shop.wait(30) == ["cy: CRITICAL, new alert, already resolved"]

@@ -111,9 +111,15 @@ class LaterAlerts:
         return _with_names(record, known)
 
     def _find_unnamed_resolved(self, routed: AlertsToName) -> list[Episode]:
-        """Return the alerts of a route that resolved before any message had named them."""
+        """Return the alerts of a route that resolved before a message had named them, or their last recurrence."""
         named = {name for record in self._records.values() for name in record.alerts}
-        return [episode for episode in self._select_resolved(routed) if episode.identity not in named]
+        holder, told_until = routed.acknowledgement, self._records[routed.route.key].sequence
+        return [
+            episode
+            for episode in self._select_resolved(routed)
+            if episode.identity not in named
+            or (holder and episode.newest > told_until and not _has_seen(holder, episode))
+        ]
 
     def _find_brief_alerts(self, routed: AlertsToName) -> list[Episode]:
         """Return the alerts that resolved too soon to be sure of a message, and that the holder has not seen."""

@@ -29,7 +29,7 @@ class AlertsToName(RouteAlerts):
 
     Attributes:
         is_paused: Whether a pause keeps any of these alerts from escalating.
-        resolved: The critical and high episodes that have resolved, unless an alert with their name is active.
+        resolved: The critical and high episodes that have resolved, unless such an alert with their name is active.
         muted: The resolved episodes that need no message, because of a silence, a pause or trial mode.
     """
 
@@ -75,7 +75,8 @@ class UnheardAlerts:
         for episode in self._history.firing.values() if self._incident.ended_at is None else ():
             if episode.condition.severity in URGENT and episode not in active:
                 self._add_paused(episode)
-        firing = {episode.identity for routed in self._routes.values() for episode in routed.active}
+        listed = (episode for routed in self._routes.values() for episode in routed.active)
+        firing = {episode.identity for episode in listed if episode.condition.severity in URGENT}
         for episode in self._history.resolved.values():
             if episode.identity not in firing:
                 self._add_resolved(episode)
